@@ -3,7 +3,7 @@
 #   etcd      3.6.8 -> 3.7.0
 #   API       stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Window    mon,tue,wed,thu 22:00-04:00 Europe/Berlin
-#   Pool 1    workers: 1 canary node, drain limit 2 h, soak 10 min, pause, then 7 workers, 2 at a time, 1 may fail, drain limit 2 h; drain timeout 15 min (pods can extend it to 2 h), then a worker is skipped
+#   Pool 1    workers: 1 canary node (w1), drain limit 2 h, soak 10 min, pause, then 7 workers, 2 at a time, 1 may fail, drain limit 2 h; drain timeout 15 min (pods can extend it to 2 h), then a worker is skipped
 #   Drains    11 nodes, timeout 15 min (pods can extend it to 2 h), then a worker is skipped; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
 #   Rollback  possible to v1.36.3, from backups on the control planes
 #   Waivers   none
@@ -124,7 +124,7 @@ hops:
     steps:
     - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
-  # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
+  # Pool workers, 1 node (w1): install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.
   # No more nodes start once the drains of one `apply` have taken 7200 s.
   # A node starts only if it is expected to finish within the window mon,tue,wed,thu 22:00-04:00 Europe/Berlin.
@@ -235,28 +235,5 @@ pools:
   - {name: w6, uid: 4def99a9-bf95-42ca-8ad4-aec64298c1b1, address: 192.0.2.106}
   - {name: w7, uid: c94651d1-db5c-4f90-a251-ea612f245d98, address: 192.0.2.107}
   - {name: w8, uid: 4d5b9691-5fc7-4cb3-a087-0af7531e0c83, address: 192.0.2.108}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=445ef333 availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=10bc5b53 pools=e53b4322 preflight=9a279a6e
-# v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=339bf74f trial=b3d761a6 forecast=6c7a9fdc etcd-members=49f44995
-# v1.37.3: first-control-plane=dd64294a other-control-planes=d3827936 add-ons=bf02b1ca canary=b532af6f workers=f8816cd2
-# v1.37.3: clean-up=cf8a2bee
-# preflight: package-holds=89c7e625 etcd-minimum=c7f7eeb2
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
-# pools: w1=392faee3 w2=4af8d7bc w3=adfa72d9 w4=fe357831 w5=a31d3973 w6=5a6b2828 w7=086511fa w8=ec79aae8
-# targets: fetch_packages=11 try_kubelet=11 pull_images=11 take_pod_baseline=11 pull_etcd=3 backup_etcd=3 window=12
-# targets: try_control_plane=3 forecast_drains=1 mark_node=11 replace_etcd=3 wait_control_plane=3 wait_etcd=3
-# targets: unmark_node=11 install_kubeadm=11 kubeadm_preflight=1 drain_node=11 replace_control_plane=3 wait_node=11
-# targets: uncordon_node=11 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=8
-# targets: replace_kubelet=8 install_kubelet=8 try_pod=8 canary=1 drainLimitSeconds=8 pause=1 soakSeconds=1 clean_up=11
-# checksums: parts=19
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0"
-# values: window={"DAYS":["MON","TUE","WED","THU"],"FROM":"2_2:0_0","TO":"0_4:0_0","ZONE":"eUROPE/bERLIN"}
-# values: replace_etcd.tag="3.6.1_1-0" wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0
-# values: drain_node.unfinished_work="WAIT" drain_node.keep_majority=TRUE kubeadm_apply.preflight=FALSE
-# values: prepare_ahead=TRUE wait_add_ons.timeout_seconds=7_6_5 targets={"POOL":"WORKERS","COUNT":1}
-# values: drain_limit_seconds=7_2_0_0 after.soak_seconds=6_0_0 after.pause=TRUE drain_node.on_timeout="SKIP-NODE"
-# values: try_pod.every_worker=TRUE try_pod.final=TRUE max_unavailable="2_5_%" max_failures=1
-# values: clean_up.previous="V1.3_6.3"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGkOxNTMOjMYBABzQKyUqUyIXPPyDKPXYQLCIkFYYkMZjFATFVNBJKEzPRZBZGNDJYKZBLWQLSqVHDXHYEPkPzZkXkOEUxWLEKEkEZSKOjYVKKjWqJkqFRRFRHBjZHxCSLSUFTVJRyGjqVRLFMyDOIZkHWIjQAMYBEJAYRZDZBDqDBTkYATFjMRCyMjyQVFWIIQNDHXqYTASVQGNSHyNRVPBGPqjqBFjAKFVFSWTAUNMBXIykGSQVMkZBLLNLNIIjNSOTMzRSULGRYZCxNCjKFDIYJCyEYZQIULkKLQWVRYREREEZLqZAIYYJxTASjLJJIEBHHBXkJTIjEDCUKQVVXDCERkCVjZRHKWHGQqSQJNVYYIQVYHJNVHDSjTERIjqBWKjBWSGjWMVCQkJKRYTFCFMHXHKKWTCxVMPEDCFZNUOURFQENPEGLVzxVZGADWUCxNWBENROUBUVTjQSDFOUjDFNXZHYqzAGATOHKIJJyRHOXVSSQyEUWWjEYTqAExKjFyYGXNkTxkxKOKzQYYxJXZANDNPqHXPYWXLzqCkzxXXkOADKzUkQEZkNzYMqCVTJZHQOZPLPAAQjqJGECWCTQWMIqPTBVRXVxHYHJyBRRKELWSYYxKCZHyXKUzLGzANGPzKPUQPNjqEDYPLzxNBzzTHNWzRxUXkzHjzZFBMPqzJzHEOzPzQFHjyCzkTSNTCTYPzYLTyBXPLVSyHJjTLzxSZPYyZYDJEzRJTUxTSGjXLPRUEPWTzzxZLQPTUEXkZqCSWMqFPAkKqjELqVKZjDxqLqBXPJYHHqUPMzyASUICOAA

@@ -123,21 +123,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=8cc978df availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=10bc5b53 pools=62f0a99a preflight=6841d9bf
-# v1.36.3: prepare-containerd=cd8efd10 backup=16ff9e66 control-planes=440d3116 workers=a7cce35e
-# preflight: containerd-change=6841d9bf
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
-# pools: w1=392faee3 w2=4af8d7bc w3=adfa72d9
-# targets: fetch_containerd=6 try_containerd=6 take_pod_baseline=6 backup_etcd=3 mark_node=6 drain_node=6
-# targets: keep_open_file_limit=6 install_containerd=6 reboot_node=6 wait_machine=6 wait_control_plane=3 wait_etcd=3
-# targets: uncordon_node=6 unmark_node=6 try_pod=3
-# checksums: parts=11
-# values: parallel=TRUE at_once=2 fetch_containerd.containerd="2.3.8" try_containerd.containerd="2.3.8"
-# values: take_pod_baseline.required=TRUE drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT"
-# values: drain_node.keep_majority=TRUE keep_open_file_limit.containerd="2.3.8" install_containerd.containerd="2.3.8"
-# values: reboot_node.when="NEEDED" wait_machine.max_timeout_seconds=1_8_0_0 wait_machine.containerd="2.3.8"
-# values: wait_etcd.members=3 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjyxNWkKYMYAYAGQLqUxTqqCPSGzkEDPFGkCZLMFGYOWLUGzTxExXRCJBTVRRkBRIHYULMUPyJLBOPKECUMXINyJBZJFVCIyxPBHWZCDNRQCKPNDxFJIJxAULxAEIEqNPLEGyJKDyAzBIHOAHIWZFDzqADPBNRUPETTVGQWXjRRXFRCJYAJXUYMZHVMkWWxRVUjSIJMETWjAqXNySkFNBUXKPHSHOPEEqGBqUxPqIJVMDIDEOKYBCWzFjVqTIyEXHOIXOKTWWAKFYQIAFxjxQSUOTyRFPKFVBSIzHAyMkMSUBRZBHyUDqJBWFZRJVPNzqVYCyOIQqUBSSyYxkCSSxYXOGYDIOTRGXxWQERLWxUCPRzDCYOzVkGJzQNWEWkHNNjyMzFjPDLkHYPGRzZjDYHkTTUTyKFWTLQUVqLSzZqXqOWkqBZqLRTzXIJLSRUNWRMXGCJjFjUFVxLSTjILKWkDEVNNNPLDSKSGzQQOxPyQkHEXxkJNLPZNIIUKzKjLPAqNPUZRAZKzWTTNCKkKxjCEXOyZYRKUMLxVTAzyXzINyYGFZDM

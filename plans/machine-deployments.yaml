@@ -195,25 +195,5 @@ pools:
 machineDeployments:
 - {namespace: kube-system, name: prod-pool1, uid: 00000000-0000-4000-9000-000000000001, api: cluster.k8s.io/v1alpha1, replicas: 2, version: v1.36.3, strategy: RollingUpdate}
 - {namespace: kube-system, name: prod-pool2, uid: 00000000-0000-4000-9000-000000000002, api: cluster.k8s.io/v1alpha1, replicas: 4, version: v1.36.3, strategy: RollingUpdate}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=a54f7a29 availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: machineDeployments=022167bf madeBy=10bc5b53 pools=2c56401e preflight=a9378c72
-# v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=83b41218
-# v1.37.3: first-control-plane=14695312 other-control-planes=3d61fdfd add-ons=223e5e48 workers=00456505
-# v1.37.3: machine-deployments=dbd7babf clean-up=cf8a2bee
-# preflight: package-holds=89c7e625 etcd-minimum=c7f7eeb2 machine-drains=385ced5f
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
-# pools: w1=392faee3
-# targets: fetch_packages=4 try_kubelet=4 pull_images=4 take_pod_baseline=4 pull_etcd=3 backup_etcd=3
-# targets: try_control_plane=3 forecast_drains=1 mark_node=4 replace_etcd=3 wait_control_plane=3 wait_etcd=3
-# targets: unmark_node=4 install_kubeadm=4 kubeadm_preflight=1 drain_node=4 replace_control_plane=3 wait_node=4
-# targets: uncordon_node=4 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=1
-# targets: replace_kubelet=1 install_kubelet=1 try_pod=1 upgrade_machine_deployment=2 clean_up=4
-# checksums: parts=20
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0" replace_etcd.tag="3.6.1_1-0"
-# values: wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT"
-# values: drain_node.keep_majority=TRUE kubeadm_apply.preflight=FALSE prepare_ahead=TRUE
-# values: wait_add_ons.timeout_seconds=7_5_0 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
-# values: clean_up.previous="V1.3_6.3"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGkOxLSkOCQYRABOQLxAWDHNITZzCYZUXzyEOYqQVNSABCESCzQyVMMWTGOOWqBIQZSDGLSZNXFyGLXzTPjzxCWzHDYQHSjPWEYBABIzOGxyLKUAPQVLUjHxGPFjBQMkRzMqGzXPDTTVqXDjPzZqZqEUIGDSRqZYNCCxGSVZyVFAKMSIAzVFIOVRZCzFXIKXzPTOzzBOEkGVKyHMAFSWXCkLHByBINMIGTROCAYzPMVOLVjNAGBTWVLNPTUUNYBIJZOXBOKFJFIRykOyBENQYYGELDxCOZjSSCYzQARETQKPDHOQzKqQYjPTSNqZjIBIZRPJKROxzQVGjTFRxSGXNDMIqkGyxGZNDSqRONIXGIPRqyUGCACTFCYEDCNDzKjTKFxEAkLZTXUGGXLAYDJKJFNSFZOHHQYATUHTUGHzJQDEqCSVUzHAYONSCJOkXDIPNzPyLjURUOxzMGNKZYETCXWLEQqkPTBxWZFPyCJQkkXSFPPGJNzqCNLqASNNQVBYkqJYGGHBOZDQkWkyHBxPWOJZqTXXOTUzFIHGECFQCqULOZJIHYRxkRWyVxyyPMzZATBTVTXyOYHjMAxZzAFXOOPFM

@@ -126,17 +126,5 @@ pools:
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=20132098 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=d7c4a1c8 madeBy=10bc5b53
-# fields: pools=e8241fa5 preflight=d57a5c9a reviewedConfiguration=97eb0f7b
-# v1.36.3: prepare=169cf229 backup=16ff9e66 trial=113d980d control-planes=740e6636 workers=9b953945
-# preflight: reconfiguration=d57a5c9a
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=423f192a cp2=af23efea cp3=6a4d6461
-# pools: w1=392faee3 w2=4af8d7bc
-# targets: try_kubelet=5 take_pod_baseline=5 backup_etcd=3 try_control_plane=3 mark_node=5 reconfigure_node=5
-# targets: wait_node=5 wait_control_plane=3 wait_etcd=3 unmark_node=5 try_pod=2
-# checksums: parts=12
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE try_control_plane.add_ons=FALSE wait_etcd.members=3
-# values: max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjWxKOkOAQYQQBXAVOWJIPRSMBWFHTDBNQGHLFDGVyPVTkLYOZPEKVSJBGZMILqEHZzjZIQPYMBWEQQVXWkFZVGZTTBqDxEyGVLNAMTMQzIJIGyTMKyBLDHASUkxMxyOSVKyVkNRICxVWPyMZHLIFZxWJCPkNWCDTJJSBSTADjJLWWCKBPkQBVFFQRzDWGEyMOMByUKjxGLCMTASPEHzPNzJFkEQRyQykLQIDMEXODBJXZVIUKWEzRFkJGQZNQYyOMFDKCGGPJDFkPkARJEAxATVFZYKVDTENjHYFJSUMNHTDQMLzYxUYJHIjVWLqTMqMLjxEqyTxUPkANMzFyOOOXzAzkJJQNzkWPIXVQOKxzMqxKkxzAHqVHMSPqHJNHqQLTYzMxZLPYAHQVZMCE

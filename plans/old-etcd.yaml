@@ -185,25 +185,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=3fba7088 availability=ab3bf047 cluster=f482bd00 clusterConfiguration=9cf5ef50 controlPlanes=399ecd8d
-# fields: madeBy=10bc5b53 pools=4369aa2a preflight=d6b71310
-# v1.34.4: prepare=88f679fa prepare-etcd=514facf3 backup=572561a2 trial=32052251 forecast=77496a6d etcd-members=fcce7040
-# v1.34.4: first-control-plane=135df7d7 other-control-planes=4f6bc111 add-ons=757ed5b4 workers=b282a4fc
-# v1.34.4: clean-up=a8cc1300
-# preflight: package-holds=89c7e625 etcd-minimum=98da5aed
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=b0591cf7 cp2=6343033e cp3=8ef40e62
-# pools: w1=86496007 w2=37c65cd4 w3=50993e32
-# targets: fetch_packages=6 try_kubelet=6 pull_images=6 take_pod_baseline=6 pull_etcd=3 backup_etcd=3
-# targets: try_control_plane=3 forecast_drains=1 mark_node=6 replace_etcd=3 wait_control_plane=3 wait_etcd=3
-# targets: unmark_node=6 install_kubeadm=6 kubeadm_preflight=1 drain_node=6 replace_control_plane=3 wait_node=6
-# targets: uncordon_node=6 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=3
-# targets: replace_kubelet=3 install_kubelet=3 try_pod=3 clean_up=6
-# checksums: parts=18
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.5.3_2-0" replace_etcd.tag="3.5.3_2-0"
-# values: wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT"
-# values: drain_node.keep_majority=TRUE kubeadm_apply.preflight=FALSE prepare_ahead=TRUE
-# values: wait_add_ons.timeout_seconds=6_9_0 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
-# values: clean_up.previous="V1.3_3.4"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGkOxKOkOYMYAZAHBVMKOTXEAByIRIBYzIYXqxWLSzUNGQEWXWGIkMjFTOTLCISXqXzLzkIUXZIjSBWNNxSITFVJyXzSWxYNxQWGBBOBLHWxYzVTTXqLBzIJWVHBJPqRHKYXYLSRHAGxFMQjGXACDqHOTjLqJYQyNUOWFWLqYUKjLQJTICIRVCLDUNEzRGCERqBRIAWLSFXNNOFWEXSXAMCLWJVAJMHWWNXPYMFCjDMRNxDBQWHIjLJUkCGKTFFIUNWYjFZGWSAARxGMRXXMVBEVVDWPHXEJSzLHQZQIAUjPGCYYJQqHWzURyJTUqGMjXQOjSjDAFTRJNSGWTJYqFKEGHCkZVOOORUSOBRGHHAUqzDFCHESMGzMCIOTDCTjZqPYAHWOOTYTLFIWUzAzCZHABkByTAOPHJZITVjANFHNBOSHYSUWzTESRXJDUVOSXJGyMNEOxHySMVBqKGFLPFBRJXVNqMCSUzAGKBZGOyqCYOXVHVxRzXBJIOJqKIXDzJyAHDqEYYUE

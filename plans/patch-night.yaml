@@ -117,19 +117,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=100f2305 availability=ab3bf047 cluster=02262c9c clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=10bc5b53 pools=62f0a99a preflight=07c9c86f
-# v1.36.3: prepare-updates=de4393dc backup=16ff9e66 control-planes=33997e81 workers=80c63db9
-# preflight: os-updates=07c9c86f
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
-# pools: w1=392faee3 w2=4af8d7bc w3=adfa72d9
-# targets: fetch_updates=6 take_pod_baseline=6 backup_etcd=3 mark_node=6 drain_node=6 install_updates=6 reboot_node=6
-# targets: wait_machine=6 wait_control_plane=3 wait_etcd=3 uncordon_node=6 unmark_node=6 try_pod=3
-# checksums: parts=11
-# values: parallel=TRUE at_once=2 fetch_updates.take="SECURITY" take_pod_baseline.required=TRUE
-# values: drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT" drain_node.keep_majority=TRUE
-# values: install_updates.take="SECURITY" reboot_node.when="NEEDED" wait_machine.max_timeout_seconds=1_8_0_0
-# values: wait_etcd.members=3 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjyxNTLOYMQAYAHAKyMkEyzFqBQPAIIPMMGFMLkLUyWVGXkzyQTWTzVEOWNLIIYCDHNYEDjyWxCZPBGJUAFjHkHADQqWLXIWTkKXYMIPBPUUjzOIBHZCAzQLJFyzEyEXTyOICMGLqQCYAUHXRBSHPYDJMJyCKNWLVFDMkJKDYjWIHqRNTFYSCySZTCGqQHCKNRDjUIZIMFHDZBzjzAqUNHXMzYFZyWYDOQqqFSTJVRUkCyVxPGOQWRjMAHTGqIYIWDVWJkNXXjkTjjWXHFEVMBxOjZMUBIjJDVQCzWLqJSNBzSUzxNZHMJVFjRRyRySOFTTJBxHFPROSZQLFLkJTyVCODPANGQXVAyqTJZMUIjYBxQJyJIxBqTyDzTjTNPUJxZXVDHyQPWFCzTNUUxIUGzGCXVMZDOjLRFyVHLyNjyCZNZSHCXzYHNSFxxLDSTRjXExyzSxBNqHKLVEPKEZyXjTGPZWjZyLNSHyXPzxyAFXVMyzQ

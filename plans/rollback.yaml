@@ -176,24 +176,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=c3a9c162 availability=ab3bf047 cluster=e61e7641 clusterConfiguration=9cf5ef50 controlPlanes=f8052ca9
-# fields: madeBy=10bc5b53 pools=e2bbee70 preflight=89c7e625 replacedObjects=e5178bce
-# v1.36.3: prepare=9950f781 prepare-etcd=074aa39a backup=16ff9e66 trial=6e0a70c1 configuration=fd7e8023
-# v1.36.3: restored-add-ons=ffbf9c8a workers=fa3b7c62 last-trial=49b366ac etcd-downgrade=e84c85e6
-# v1.36.3: control-planes=836d92f4 etcd-members=f02d8b0c add-ons=7533e946
-# preflight: package-holds=89c7e625
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=877ee8cf cp2=962530d9 cp3=be1717aa
-# pools: w1=4e407796 w2=15108c32 w3=951ce985
-# targets: fetch_packages=6 pull_images=6 take_pod_baseline=6 pull_etcd=3 backup_etcd=3 try_control_plane=3 mark_node=6
-# targets: restore_objects=1 unmark_node=6 wait_add_ons=1 install_kubeadm=6 prepare_kubelet=3 drain_node=6
-# targets: replace_kubelet=3 install_kubelet=3 wait_node=6 try_pod=3 uncordon_node=6 allow_etcd_downgrade=1
-# targets: restore_control_plane=3 wait_control_plane=3 wait_etcd=3 wait_kubelet_config_access=1
-# checksums: parts=20
-# values: parallel=TRUE at_once=2 fetch_packages.back=TRUE take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0"
-# values: wait_add_ons.timeout_seconds=6_9_0 max_unavailable="1_0_%" prepare_ahead=TRUE install_kubeadm.back=TRUE
-# values: drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT" drain_node.keep_majority=TRUE
-# values: install_kubelet.back=TRUE try_pod.every_worker=TRUE try_pod.final=TRUE allow_etcd_downgrade.line="3.6"
-# values: restore_control_plane.etcd_tag="3.6.1_1-0" wait_etcd.members=3
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjyZKQLOqMYAYRNPMKSOWBFEFBIyFQTHxAIQUSNGAYUIVjNALXSPUVITkOYRZVkIGjZTIICLzQSPDXWTGkIWHISUYDxJTkGKVCPCjkQTLZZHCWQqVREFyARYSORUZRCHJDMSKRZDzHKjJJHKMFQYAIGZFMNTORIYTkJWWLNXTZjyQQyKHKJJzFzQCxYVAzGAKYBOAkMMERYZEALSFGRMZIYULAQXVSGYqUTESGNqAYYFICzYVSYNLYJYSGzZIVBEQqqJHPjEJIzLHjOyFLLIxVjkVUSGFDXZZLxkUCTzzxyNJkFxAjNYGUzOKZPATREDTBRFWMIVGBBUREDHxNqEPJDCPFHTCUzLDjJQWFVAzIMNYSMGNKZSJOkLSJzFACJVFWjNEIMIEDDMMyzZqRzxQBzPKVBSxxODyRJCWIYYURzFBHYUHXxBQkqKHJRWzVMCyzBNkWPUxAIEFJSKKkVMKYNOVyxRjkkRqMVNxEAVHxUKXGjyPDNIJFzXOEKkDUIPVqAkzVQRkqQXyCONZPyjjAHIZYAEWNPRVQBVUWMKXPxMzyzZCLVyLNTjHADxRxGxTZTPPPHWBPVkIUZjPVkXjBHKUMxOEEzCCEHPWXDHQEPxBPTBRDKZIFWFzUHjDLIGXRWMjIYWkKNPPjNSxzPTjOkMBzzHIONzjXMNNkCzyTVCICY

@@ -113,21 +113,5 @@ pools:
   packages: apt
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=18d02d3e availability=ab3bf047 cluster=7a54376f clusterConfiguration=9cf5ef50 controlPlanes=0037d15a
-# fields: madeBy=10bc5b53 pools=2c56401e preflight=c3c77f9c
-# v1.36.8: prepare=33c0275d backup=7308a5c1 trial=060fc8e8 first-control-plane=7ffe5b2a add-ons=300eb161
-# v1.36.8: workers=0b2ab1f7 clean-up=8b985e52
-# preflight: package-holds=89c7e625 quorum=78e7fe48 upgrade-notes=b3028c9d
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf
-# pools: w1=392faee3
-# targets: fetch_packages=2 try_kubelet=2 pull_images=2 take_pod_baseline=2 backup_etcd=1 try_control_plane=1
-# targets: mark_node=2 install_kubeadm=2 kubeadm_preflight=1 replace_control_plane=1 wait_node=2 wait_control_plane=1
-# targets: wait_etcd=1 kubeadm_apply=1 unmark_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=1
-# targets: replace_kubelet=1 install_kubelet=1 try_pod=1 clean_up=2
-# checksums: parts=14
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE replace_control_plane.hold_connections=TRUE
-# values: wait_etcd.members=1 kubeadm_apply.preflight=FALSE wait_add_ons.timeout_seconds=6_3_0 max_unavailable="1_0_%"
-# values: try_pod.every_worker=TRUE try_pod.final=TRUE clean_up.previous="V1.3_6.3"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjjxLTKOYMYAZQHRKyMyBTHERqxEqDRqJTRMNXGYTCMHQzJCWGjRkDMKEkQOVHDMFGzzyYjzyROLQOAMHLEjqWIGjkQHkYMTXFKBPyBGHUAOXCESVzRCGFETEJyJDHjMYIAFQFYFGAkFKTkWAEzOZYkMHSZQDKMMKzOZKILGGGyCQDYBkRRIjXOVjWyUVIJqHHHABNLAYDEXCjFPAVOWPTkDJFIjVUEWxMYZTVSAWJxTWHjOJVkIjVNxBZYXOPVyTTNNETxPQzkXNCGCIDIxEyAzzTUMANCGLACYAPOVMRRFyIIYNOFFYFDOQPAJAIORSDLWDMBDHjZQjQykjzTUQzFUMERMzNPSIYQyQJQROTJYQDRTNWkCYAkWZKYOYAFNFSTSxZTxYBYQCOHVDKBIXBXAZLjGKUkyIqxKqTGHCXVDRKMOGPVzIBqUkzYzOOqyqMHxMkWCDIMPxUOWWDTYOTZVCjTJQ

@@ -267,27 +267,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=85aaecf7 availability=ab3bf047 cluster=975eec22 clusterConfiguration=9cf5ef50 controlPlanes=e7937699
-# fields: madeBy=10bc5b53 pools=fe2c6676 preflight=0ac73226
-# v1.36.8: pod-baseline=ad1fe7a8 prepare=a5274b3e backup=b5654271 trial=e57293d2 forecast=0fde37f5
-# v1.36.8: first-control-plane=7840f7fe other-control-planes=efdbd11a add-ons=3cfe1919 clean-up=b39ead10
-# v1.37.3: prepare=4662e0cd prepare-etcd=9c7fc0b6 backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=229d6ece
-# v1.37.3: first-control-plane=14695312 other-control-planes=3d61fdfd add-ons=8d51ad36 workers=4525420a
-# v1.37.3: clean-up=aaec3f86
-# preflight: package-holds=89c7e625 etcd-minimum=65d9e1ae
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=d895c5ff cp2=385a1444 cp3=f56baf0c
-# pools: w1=c80c86a2 w2=1302cf97 w3=3b9e1b32
-# targets: take_pod_baseline=6 fetch_packages=9 try_kubelet=9 pull_images=9 backup_etcd=6 try_control_plane=6
-# targets: forecast_drains=2 mark_node=9 install_kubeadm=9 kubeadm_preflight=2 drain_node=9 replace_control_plane=6
-# targets: wait_node=9 wait_control_plane=6 wait_etcd=6 uncordon_node=9 kubeadm_apply=2 unmark_node=9 kubeadm_node=4
-# targets: wait_kubelet_config_access=2 wait_add_ons=2 clean_up=9 pull_etcd=3 replace_etcd=3 prepare_kubelet=3
-# targets: replace_kubelet=3 install_kubelet=3 try_pod=3
-# checksums: parts=27
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE drain_node.max_timeout_seconds=7_2_0_0
-# values: drain_node.unfinished_work="WAIT" drain_node.keep_majority=TRUE wait_etcd.members=3
-# values: kubeadm_apply.preflight=FALSE prepare_ahead=TRUE wait_add_ons.timeout_seconds=6_9_0
-# values: clean_up.previous="V1.3_5.4" pull_etcd.tag="3.6.1_1-0" replace_etcd.tag="3.6.1_1-0" max_unavailable="1_0_%"
-# values: try_pod.every_worker=TRUE try_pod.final=TRUE clean_up.previous="V1.3_6.8"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGjyxMTLOkQYAZBXBVMKNGxIGCQUVFYWCQzIQzOLNOyqXqDOUMNNkMERAIDNKLYGVMqEOzIqzyORJOSWVEGTLkkEjkCWCDTQLVzGxTHHBKJxEWSSJKRPqKDjQDNLjNLPqNkMEJEUqASANEERBZILHQyPGyVJPzjTPPNjUUDkOVHSLkzEFGHCUVxTKPZSyDCBJNTWTOTVIjTYTAAFqDMSyOjPxKOHOBSLNVjAHTLZxQSZGWQGNFVUNAAqBJKxNxQQAkOAHIRRKRKQEDjZDKkNJENxIyINOBWAkWHBTMAAkLHGzjCHIYIICJFKSIzGBBNMLGWNqqCSRSQUyAzAWOUExxPPPWNZOOUBjZGHFYZCqPqVJIYkHFHLMRMkqQZPFxJqZECHzQCLXWVIOYjYIAYDqFHXBQYQkTGRWNZzVDkFGTFVIEEKHQIBIVMOqSFWLzQySWNZGHxzVQAFWKLRBYjqBqjDRSZNBZWSBxFxVQWUGSjSjZVOHEUIGAqjNHzPGTINjZjVIIZjzxxVMVVKqDXINKQKxDVOJLCNLOJZRKTxOxLGUNHPARBTRZxIDDXSjJIyOQCLBHUDSyFJSzAHCACqIxHGGZqqMLEKTHRENJYJxOJqVAXGRUWNkUxDDSxkHPjIkQTyRyTGOPDzFqOSFqERzVyAZDzkXPBBqINqIHRzUHHYzVxXPHBPPSyHqAHZBYYUI

@@ -192,25 +192,5 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
-# Checksums of the generated plan. They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them.
-# fields: all=31fbbf5a availability=ab3bf047 cluster=a44000d9 clusterConfiguration=9cf5ef50 controlPlanes=fc57db0d
-# fields: madeBy=10bc5b53 pools=62f0a99a preflight=3b939cd8 waivers=7306c7fc
-# v1.37.3: prepare=824e3c9e prepare-etcd=074aa39a backup=f2dc35f0 trial=2c3eb8d3 forecast=50167aab etcd-members=83b41218
-# v1.37.3: first-control-plane=5052b669 other-control-planes=6dc5e728 add-ons=8d51ad36 workers=0d49e66b
-# v1.37.3: clean-up=cf8a2bee
-# preflight: package-holds=89c7e625 cgroup-v1=d9f5a0ff etcd-minimum=c7f7eeb2
-# clusterConfiguration: controlPlaneEndpoint=1f032d80 imageRepository=3f9e9c5c etcd=de983b70 etcdImageTag=30a0924a
-# controlPlanes: cp1=3c442abf cp2=16e0c8fa cp3=adf58bcd
-# pools: w1=392faee3 w2=4af8d7bc w3=adfa72d9
-# targets: fetch_packages=6 try_kubelet=6 pull_images=6 take_pod_baseline=6 pull_etcd=3 backup_etcd=3
-# targets: try_control_plane=3 forecast_drains=1 mark_node=6 replace_etcd=3 wait_control_plane=3 wait_etcd=3
-# targets: unmark_node=6 install_kubeadm=6 kubeadm_preflight=1 drain_node=6 replace_control_plane=3 wait_node=6
-# targets: uncordon_node=6 kubeadm_apply=1 kubeadm_node=2 wait_kubelet_config_access=1 wait_add_ons=1 prepare_kubelet=3
-# targets: replace_kubelet=3 install_kubelet=3 try_pod=3 clean_up=6
-# checksums: parts=19
-# values: parallel=TRUE at_once=2 take_pod_baseline.required=TRUE pull_etcd.tag="3.6.1_1-0" replace_etcd.tag="3.6.1_1-0"
-# values: wait_etcd.members=3 drain_node.max_timeout_seconds=7_2_0_0 drain_node.unfinished_work="WAIT"
-# values: drain_node.keep_majority=TRUE kubeadm_apply.preflight=FALSE prepare_ahead=TRUE
-# values: wait_add_ons.timeout_seconds=6_9_0 max_unavailable="1_0_%" try_pod.every_worker=TRUE try_pod.final=TRUE
-# values: clean_up.previous="V1.3_6.3"
+# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
+# PDqWHCJDGkOxKOjOAQYQZAHBVMQKQFZZOkRMJRIqYjYWGSQQCJYHjRVQZQZMZCEHMANqUKCWBJFzTPxLzWRGXJYySDVVExWNDEAFZxQLFqLGKREBBySQyKyVHPqFXqITOQVkkUFRzSGACKVCxqCKALREqZWZDIASWDKkAYzRxPxyQNyMQNGMMOXyKCZSVTNPDYIQQxFDCJYMIAENIZXXqCWSKQQHCVPNNMOBVxMqGCjVjJAKCTWMZMUPAWxZKUNRFVUDILjJTVqECAZqZNQOqJZqFSNGEHzDGNCJUWAxRTSqEkXONqPyqDUPNFZITIQQWHkGKXSYDWRyHTqqJEAYJXTAqMGYKDFRMKXyxyEQPEkRLVXyCAUAQZWxHJSHOjJCZMMkLRkqYAUzCADLUHZYCJXVFCWZXHxUPKNMOBKDYyMLyEjOLGRXTkLWyHjDFLAVLUzCDDCXQkYQUMOyKGGPzEBRzjKWHPEBRSzZFDFzIEMXzMEMZyERSkJUUMGWPNDYIYTxByAqRDYXKSQHXDOLLkHNxZzZBRQCMxKIkLzJyIMxMJRIUE

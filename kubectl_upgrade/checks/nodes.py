@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, systems
+from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet
 from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
@@ -219,7 +220,7 @@ def virtual_nodes(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         )
 
 
-_FIX_NOT_READY = "delete the Node if its machine no longer exists; otherwise repair it and plan again"
+_FIX_NOT_READY = "delete the Node if its machine no longer exists; otherwise repair it and plan again with --to {}"
 
 
 @Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes",), mandatory=True, all_nodes=True)
@@ -240,11 +241,12 @@ def left_out_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.BLOCKER, problem, node=node.name, fix=f"include {node.name} in the plan")
         elif not node.ready:
             too_old = f"; it could not rejoin the cluster: {problem}" if problem else ""
-            yield Finding(Level.WARN, f"is not Ready and is excluded from the plan{too_old}", node.name, _FIX_NOT_READY)
+            fix = _FIX_NOT_READY.format(context.target)
+            yield Finding(Level.WARN, f"is not Ready and is excluded from the plan{too_old}", node.name, fix)
     if left:
         names = some_of([f"{node.name} ({node.kubelet})" for node in left])
         message = f"the plan excludes {several(len(left), 'worker')}: {names}"
-        yield Finding(Level.INFO, message, fix="to upgrade them later, plan again without --select and --exclude")
+        yield Finding(Level.INFO, message, fix=f"to upgrade them later: {plan_command(context.target)}")
 
 
 def _newer(left_out: Sequence[NodeObject], target: Version) -> Iterator[Finding]:

@@ -70,7 +70,7 @@ _HOST = rf"({_NAME}@)?({_NAME}|\[[0-9A-Fa-f:.]+\])(:[0-9]{{1,5}})?"
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 # the same as nodes accept in /etc/upgrade-cp/binaries
 _BINARIES_URL = r"(?=[A-Za-z0-9._~:/%+{}-]+\Z)(https://[^/]+|file://)/.*\{version\}.*"
-_BUNDLES = "brought or installed"
+_BUNDLES = "uploaded or installed"
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,9 +136,9 @@ SETTINGS = {
     "ssh.user": Setting("ssh user on the nodes", _matching(_USER, "a name")),
     "ssh.become": Setting("how that user becomes root", _matching("sudo|doas", "sudo or doas"), "sudo"),
     "ssh.bundle": Setting(
-        "whether scripts are uploaded for each run (brought) or preinstalled on nodes (installed)",
-        _matching("brought|installed", _BUNDLES),
-        "brought",
+        "whether scripts are `uploaded` for each run, or already `installed` on the nodes",
+        _matching("uploaded|installed|brought", _BUNDLES),  # earlier releases said `brought` for `uploaded`
+        "uploaded",
     ),
     "ssh.config": Setting("ssh configuration file", _path),
     "ssh.jump": Setting(

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.model.errors import ApiError, PlanError, UpgradeError, UsageError
 from kubectl_upgrade.model.journal_entry import last_event
@@ -39,10 +41,10 @@ async def check_open_run(world: World, output: Path | None) -> str:
     if held is not None and held.run:
         advice = _advice_for_holder(held, known)
         if output is not None and plan is not None and _digest(plan) == held.plan:
-            raise _refusal(output, held.run, _flags_for(held, known))
+            raise _refusal(output, held.run, _command_for(held, known))
     else:
         own = next((one for one in known if one.cluster_uid == uid and _begins(one)), None)
-        advice = _advice_for_own(own.run) if own else ""
+        advice = _advice_for_own(own.run, _recorded_command(own)) if own else ""
     _refuse_local_plan(output, plan, known)
     return advice
 
@@ -62,7 +64,7 @@ async def protect_from_repair(world: World, output: Path | None, ca_hash: str, f
     for run in sorted(set(fences) - {one.run for one in known if _begins(one)}):
         if isinstance(plan, RepairPlan):
             if run.endswith(run_suffix(plan)):
-                raise _refusal(output, run, f" --take-over {run[:8]}")
+                raise _refusal(output, run, ApplyCommand(take_over=run[:8]))
         elif not run.endswith(REPAIR_RUN_SUFFIX):
             # only the lock has the digest of an upgrade's plan
             raise UsageError(
@@ -72,7 +74,7 @@ async def protect_from_repair(world: World, output: Path | None, ca_hash: str, f
 
 
 @contextmanager
-def offering_recorded_plans() -> Iterator[None]:
+def offering_recorded_plans(typed: ApplyCommand | None) -> Iterator[None]:
     """If a plan file cannot be loaded and this machine has an unfinished run, add how to get that run's plan."""
     try:
         yield
@@ -84,7 +86,7 @@ def offering_recorded_plans() -> Iterator[None]:
             if begins := _begins(run):
                 cluster = begins.cluster or run.cluster_uid
                 lines.append(f"to continue the unfinished run {run.run[:8]} of {cluster}, apply its recorded plan:")
-                lines[-1] += commands_to_continue(run.run)
+                lines[-1] += commands_to_continue(run.run, _recorded_command(run).with_choices_of(typed))
         if lines and error.fix:
             lines.append(f"for a new run: {error.fix}")
         error.fix = "\n      ".join(lines) or error.fix
@@ -127,16 +129,16 @@ def _refuse_local_plan(output: Path | None, plan: Plan | RepairPlan | None, know
     for run in known:
         begins = _begins(run)
         if begins and begins.subject == _digest(plan):
-            raise _refusal(output, run.run, "")
+            raise _refusal(output, run.run, _recorded_command(run))
 
 
-def _refusal(output: Path, run: str, flags: str) -> UsageError:
+def _refusal(output: Path, run: str, command: ApplyCommand) -> UsageError:
     when = "to continue that run"
-    if "--take-over" in flags:
+    if command.take_over:
         when = "if the operator of that run cannot finish it, take it over"
     return UsageError(
         f"-o {output}: this file is the plan of the unfinished run {run[:8]}, so it was not overwritten",
-        fix=f"{when}: kubectl upgrade-cp apply {quote(str(output))}{flags}\n"
+        fix=f"{when}: {replace(command, file=str(output))}\n"
         f"      to write a new plan, name another file, such as -o {_another_file(output)}",
     )
 
@@ -145,35 +147,37 @@ def _another_file(output: Path) -> str:
     return quote(f"new-{output.name}")
 
 
-def _campaign(held: Holder) -> str:
-    return held.campaign.name if held.campaign and held.campaign.state != "manual" else ""
-
-
-def _is_own(held: Holder, known: Sequence[KnownRun]) -> bool:
+def _own_run(held: Holder, known: Sequence[KnownRun]) -> KnownRun | None:
     from kubectl_upgrade.engine.run_state.lock import hash_nonce
 
-    return any(one.run == held.run and hash_nonce(one.nonce) == held.nonce_hash for one in known)
+    return next((one for one in known if one.run == held.run and hash_nonce(one.nonce) == held.nonce_hash), None)
 
 
-def _flags_for(held: Holder, known: Sequence[KnownRun]) -> str:
-    """The flags that `apply` needs on this machine to continue the run."""
-    if _campaign(held):
-        return f" --campaign {quote(_campaign(held))}"
-    return "" if _is_own(held, known) else f" --take-over {held.run[:8]}"
+def _recorded_command(run: KnownRun) -> ApplyCommand:
+    from kubectl_upgrade.engine.run_state.history import JournalState
+
+    return JournalState.of(run.entries).last_apply.command
 
 
-def _advice_for_own(run: str, campaign: str = "") -> str:
+def _command_for(held: Holder, known: Sequence[KnownRun]) -> ApplyCommand:
+    """The command that continues the run on this machine. It approves nothing, because the stop is not shown here."""
+    own = _own_run(held, known)
+    return replace(held.command_to_continue(_recorded_command(own) if own else None), approve=())
+
+
+def _advice_for_own(run: str, command: ApplyCommand) -> str:
     return (
         f"run {run[:8]} is unfinished, and only its own plan can continue it. Apply that file again, or the recorded "
-        f"copy:{commands_to_continue(run, campaign=campaign)}"
+        f"copy:{commands_to_continue(run, command)}"
     )
 
 
 def _advice_for_holder(held: Holder, known: Sequence[KnownRun]) -> str:
     recorded = any(one.run == held.run and _begins(one) for one in known)
-    if recorded and _is_own(held, known):
-        return _advice_for_own(held.run, _campaign(held))
+    command = _command_for(held, known)
+    if recorded and _own_run(held, known):
+        return _advice_for_own(held.run, command)
     start = f"run {held.run[:8]} of {held.who} is unfinished. If nobody is working on it, continue it with its own plan"
     if recorded:
-        return f"{start}:{commands_to_continue(held.run, take_over=True, campaign=_campaign(held))}"
-    return f"{start}: `kubectl upgrade-cp apply PLAN{_flags_for(held, known)}`; {where_the_plan_is(held.run)}"
+        return f"{start}:{commands_to_continue(held.run, command)}"
+    return f"{start}: `{command}`; {where_the_plan_is(held.run)}"

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import PlanError, UsageError
 
 if TYPE_CHECKING:
@@ -43,12 +44,12 @@ def load_plan(path: Path) -> Plan:
     return load_checked(plan_bytes(path), name_of(path))
 
 
-def load_any_plan(path: Path) -> Plan | RepairPlan:
+def load_any_plan(path: Path, typed: ApplyCommand | None = None) -> Plan | RepairPlan:
     """Like `load_plan`, for the commands that also take a repair plan. An error offers the plans of unfinished runs."""
     from kubectl_upgrade.cli.open_runs import offering_recorded_plans
     from kubectl_upgrade.repair.plan_file import load_any
 
-    with offering_recorded_plans():
+    with offering_recorded_plans(typed):
         return load_any(plan_bytes(path), name_of(path))
 
 
@@ -133,12 +134,14 @@ def write_text(text: str, file: Path | None) -> None:
         replace_file(file, text)
 
 
-def print_next_commands(file: Path | None, command: str, *, blocked: bool) -> None:
+def print_next_commands(file: Path | None, command: str, *, blocked: bool, can_prepare: bool = False) -> None:
     """Say how to review and run the plan that `command` has written."""
     if file is not None:
-        notify(f"review it: kubectl upgrade-cp show {quote(str(file))}")
+        notify(f"review it:  kubectl upgrade-cp show {quote(str(file))}")
         if not blocked:
-            notify(f"run it:    kubectl upgrade-cp apply {quote(str(file))}")
+            if can_prepare:
+                notify(f"prepare it: kubectl upgrade-cp prepare {quote(str(file))}")
+            notify(f"run it:     {ApplyCommand(file=str(file))}")
     elif sys.stdout.isatty():
         notify(f"to keep the plan, write it to a file: kubectl upgrade-cp {command} ... -o p.yaml")
     elif not blocked:

@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, r
 from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
+from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
@@ -21,6 +22,7 @@ from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
 from kubectl_upgrade.engine.remote.fences import fence_control_planes
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Run, open_run, take_lock
 from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
@@ -33,6 +35,7 @@ from kubectl_upgrade.model.errors import (
     StepError,
     StoppedError,
     UpgradeError,
+    WindowClosedError,
 )
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world import Journal, World
@@ -43,17 +46,21 @@ __all__ = ["execute", "preflight"]
 async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -> History:
     """Run what is left of the plan, then clean up. Returns the history for the summary.
 
-    After a StepError, StoppedError or AccessError, lock, fences and journal stay for the next apply. If no node was
-    changed yet, they are removed.
+    After a StepError, StoppedError or AccessError, lock, fences and journal stay for the next apply. They are removed
+    if no step has started, or if a window is closed before the first change.
     """
     if apply_options.stop.reason:
         raise StoppedError(f"{apply_options.stop.reason}; nothing was changed", resumable=False)
+    if ready.journal is None and ready.takeover is None and apply_options.campaign is None:
+        require_window_for_new_run(ready.plan, apply_options.limits.pause_after, world.clock.now())
     apply_options.stop.finishes_step = True
     journal = ready.journal or await _open_journal(world, ready)
     run: Run | None = None
+    held: lock.Holder | None = None
     try:
         run = await open_run(world, ready.plan, journal, apply_options, ready.takeover.epoch if ready.takeover else 0)
         held = await _take_lock(run, ready, apply_options)
+        apply_options.note_run_acquired()
         if ready.ending or held.ending:
             await finish_ending(run, ready.ending or held.ending)
         else:
@@ -63,8 +70,9 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
         await add_way_out(world.cluster, error, "apply")
         if run is not None:
             with suppress(UpgradeError):  # the first error matters more
-                how = "stopped" if isinstance(error, StoppedError) else "failed"
-                await run.history.record(journal_event.ApplyEnds(how, message=str(error), fix=error.fix))
+                await run.history.record(apply_options.end_event(error, world.clock.now()))
+                if held is not None:
+                    await publish_progress(run, ended=run.history.last_apply)
         raise
     else:
         return run.history
@@ -126,6 +134,8 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         elif run.campaign is not None:
             await record_stop(run, error)
             run.campaign.with_approval(error)
+        elif isinstance(error, WindowClosedError) and _has_only_prepared(run):
+            await _end_before_window(run, error)
         raise
     await _record_unmanaged_add_ons(run, examined)
     run.note("all steps are done; removing the lock and the files of this run on the nodes")
@@ -167,3 +177,21 @@ async def _clean_up_unchanged(run: Run) -> None:
         await clean_up(run)
     except (AccessError, LockedError, StepError) as error:
         run.note(f"lock and fences stay for the next apply: {error.message}")
+
+
+def _has_only_prepared(run: Run) -> bool:
+    """Whether a new run could take this one's place. It would stop again at a pause that this one has passed."""
+    history = run.history
+    return history.is_complete and not history.changed_nodes(run.plan) and not history.pauses
+
+
+async def _end_before_window(run: Run, closed: WindowClosedError) -> None:
+    """End the run, because its lock would block backups until the window opens."""
+    try:
+        await announce_ending(run, "aborted")  # the nodes lose their records, so nobody may resume its steps
+        await clean_up(run)
+    except (AccessError, LockedError, StepError) as error:
+        closed.add_note(f"No node was changed, but the lock could not be released: {error.message}")
+        closed.fix = f"release it with `kubectl upgrade-cp abort`, and {closed.fix}"
+    else:
+        closed.add_note("No node was changed, so the run has ended and left no lock. `prepare` downloads again.")

@@ -17,6 +17,7 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import Fence, Journal, World
@@ -43,13 +44,15 @@ class ReadyPlan:
     """how the run was ending when it was interrupted: `done` or `aborted`; else empty"""
 
 
-async def preflight(world: World, plan: Plan, take_over: str = "", campaign: Campaign | None = None) -> ReadyPlan:
+async def preflight(
+    world: World, plan: Plan, take_over: str = "", campaign: Campaign | None = None, typed: ApplyCommand | None = None
+) -> ReadyPlan:
     """Check that no other run holds the lock, that the cluster still matches the plan, and that no check blocks.
     Changes nothing.
 
     `take_over`: id of a run to continue although another client started it. Raises LockedError, PlanError (stale or
     expired), AccessError, PreflightError or UsageError; in a campaign also AlreadyDoneError, and a stop that needs
-    an approval.
+    an approval. `typed` is only for the advice in errors.
     """
     if take_over:
         return await _check_taken_over_run(world, plan, take_over, campaign)
@@ -59,7 +62,7 @@ async def preflight(world: World, plan: Plan, take_over: str = "", campaign: Cam
     if journal is None:
         return await _check_new_run(world, plan)
     try:
-        return await _check_resumed_run(world, plan, journal)
+        return await _check_resumed_run(world, plan, journal, typed)
     except BaseException:
         await journal.close()
         raise
@@ -126,9 +129,9 @@ async def _check_taken_over_run(world: World, plan: Plan, wanted: str, campaign:
     return ReadyPlan(plan=plan, takeover=found, examined=examined, locked=found.holder is not None)
 
 
-async def _check_resumed_run(world: World, plan: Plan, journal: Journal) -> ReadyPlan:
+async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: ApplyCommand | None) -> ReadyPlan:
     history = await History.load(journal, world.clock)
-    require_plan_of_journal(history, plan)
+    require_plan_of_journal(history, plan, typed)
     await wait_for_rebooting(world, plan, history.steps_open)
     try:
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)

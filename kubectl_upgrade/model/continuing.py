@@ -1,26 +1,30 @@
-"""The advice for continuing an unfinished run when its plan file may be gone."""
+"""The advice for continuing an upgrade whose plan file is gone, or no longer fits."""
 
 from __future__ import annotations
 
-from shlex import quote
+from dataclasses import replace
+
+from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.model.versions import Version
 
 _INDENT = "\n      "
 
 
-def commands_to_continue(run: str, *, take_over: bool = False, campaign: str = "") -> str:
+def commands_to_continue(run: str, command: ApplyCommand) -> str:
     """The commands that continue a run whose plan this machine has recorded, each on its own line.
 
     They use a new file, so that they overwrite nothing.
     """
     file = f"run-{run[:8]}.yaml"
-    apply = f"kubectl upgrade-cp apply {file}"
-    if campaign:
-        apply += f" --campaign {quote(campaign)}"
-    elif take_over:
-        apply += f" --take-over {run[:8]}"
+    apply = replace(command, file=file)
     return f"{_INDENT}kubectl upgrade-cp runs plan {run[:8]} > {file}{_INDENT}{apply}"
 
 
 def where_the_plan_is(run: str) -> str:
     """For a run whose plan this machine has not recorded."""
     return f"`kubectl upgrade-cp runs plan {run[:8]}` prints its plan on the machine that started it"
+
+
+def plan_command(to: Version | str) -> str:
+    """The command that plans the rest of an upgrade. Without --to, `plan` could choose the next minor version."""
+    return f"kubectl upgrade-cp plan --to {to} -o new.yaml"

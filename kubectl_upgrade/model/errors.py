@@ -15,7 +15,7 @@ UpgradeError
 ├── LockedError         7  another client holds the lock
 └── StoppedError        8  stopped on request
     ├── WindowClosedError  stopped until a maintenance window opens
-    ├── AlreadyDoneError   0  the campaign has already applied this plan
+    ├── AlreadyDoneError   0  this plan has already been applied
     └── TerminatedError  143  SIGTERM in a campaign
 """
 
@@ -215,10 +215,14 @@ class StoppedError(UpgradeError):
 
     exit_code = 8
     resumable = True
+    only_is_done = False
+    """the run has stopped because the workers of --only are done"""
+    next_pause_after: str | None = None
+    """set if the run has reached --pause-after: that flag's value for the rest of the run, or empty for none"""
 
 
 class AlreadyDoneError(StoppedError):
-    """The campaign has already applied this plan, so there is nothing to do."""
+    """The plan has already been applied, so there is nothing to do."""
 
     exit_code = 0
     resumable = False

@@ -47,6 +47,8 @@ class ApplyBegins(JournalEvent):
     """its version; empty before 0.2.0"""
     estimate: int | None = None
     """the seconds that it expects the rest of the run to take"""
+    last_apply: str | None = None
+    """an encoded LastApply; None for an abort"""
 
 
 @_event("apply-ends")
@@ -55,6 +57,8 @@ class ApplyEnds(JournalEvent):
 
     message: str
     fix: str
+    last_apply: str | None = None
+    """an encoded LastApply"""
 
 
 @_event("run-begins")
@@ -111,6 +115,7 @@ class Soaked(JournalEvent):
     nodes: Sequence[str]
     pods: int
     """how many application pods were Ready on these nodes during it"""
+    seconds: int | None = None
 
 
 @_event("target-begins")

@@ -37,7 +37,8 @@ from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.world import World
 
 
-def _stages_of(hop: Hop) -> list[Stage]:
+def stages_to_prepare(hop: Hop) -> list[Stage]:
+    """The stages of a plan's first hop that `prepare` runs."""
     return [stage for stage in takewhile(lambda one: one.is_harmless, hop.stages) if not stage.steps_of(BackupEtcd)]
 
 
@@ -79,7 +80,7 @@ class Preparation:
         await require_no_run(self.world)
         self.stop.finishes_step = True
         for hop in self.plan.hops[:1]:
-            for stage in _stages_of(hop):
+            for stage in stages_to_prepare(hop):
                 await for_each_target(partial(self._prepare, hop, stage), stage, targets_of(self.plan, hop, stage))
         await self._check_last_node()
         await run_limited(self._release, [target for target in node_targets(self.plan) if target.name in self.found])
@@ -105,7 +106,7 @@ class Preparation:
                 node.error = error
 
     def _forecast_follows(self, hop: Hop, stage: Stage, target: NodeTarget) -> bool:
-        stages = _stages_of(hop)
+        stages = stages_to_prepare(hop)
         later = stages[stages.index(stage) + 1 :]
         return any(one.steps_of(ForecastDrains) and target in targets_of(self.plan, hop, one) for one in later)
 

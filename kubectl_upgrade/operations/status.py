@@ -13,7 +13,6 @@ from kubectl_upgrade.engine.resume.evidence import phase_without_plan
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS, unknown_nodes
-from kubectl_upgrade.engine.run_state.campaign_state import CampaignState
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.gather import MANY_WORKERS, sample
@@ -29,8 +28,9 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
+from kubectl_upgrade.operations.status_answer import Answer, Evidence, answer_of
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps import STEPS
@@ -74,6 +74,7 @@ class NodeStatus:
 class Status:
     """The run that holds the cluster, if there is one, and its nodes."""
 
+    answer: Answer
     api: str
     """`answers`, or why it does not"""
     run: str
@@ -92,7 +93,7 @@ class Status:
     """this machine can resume the run"""
     nodes: tuple[NodeStatus, ...]
     next: str
-    """the command to type next"""
+    """the answer's advice in one line"""
     first_step: FirstStep | None = None
     """set while an upgrade in two steps waits for its second one"""
     campaign: str = ""
@@ -137,9 +138,9 @@ class ShownNodes:
         return nodes
 
 
-async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | None = None) -> Status:
+async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | None = None, file: str = "") -> Status:
     """Ask the API server, then the nodes. If it is down, the nodes come from `plan`, or from this machine's unfinished
-    run.
+    run. `file`: the path of `plan`, for the advice.
 
     AccessError if nothing answers, or if this machine does not know which nodes to ask.
     """
@@ -172,11 +173,14 @@ async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | 
     run = held.run if held is not None else min((fence.run for fence in fences), default="")
     open_steps = _open_steps(held, [one for one in known if one.run == run])
     found = tuple(_node(name, host, objects.get(name), open_steps.get(name, "")) for name, host in hosts.items())
-    ours = any(_can_resume(one, held, fences) for one in known if one.run == run)
-    return replace(_status(api, held, found, run, ours=ours), first_step=emulating)
+    if plan is not None and held is not None and held.plan != digest(plan):
+        file = ""
+    journal = _own_journal(run, known, held, fences)
+    evidence = Evidence(run=run, api_answers=api == "answers", held=held, journal=journal, file=file)
+    return replace(await _status(world, api, found, evidence), first_step=emulating)
 
 
-async def status_from_fences(world: World, machines: Sequence[Machine]) -> Status:
+async def status_from_fences(world: World, machines: Sequence[Machine], file: str = "") -> Status:
     """The status of a repair, which has no Lease."""
     api = "answers"
     try:
@@ -189,8 +193,9 @@ async def status_from_fences(world: World, machines: Sequence[Machine]) -> Statu
         raise AccessError(f"no node of the repair answers: {reasons[0]}", fix="check the network and nodes")
     fences = _fences(hosts)
     run = max((fence.run for fence in fences), key=lambda run: run.endswith(REPAIR_RUN_SUFFIX), default="")
-    ours = any(_can_resume(one, None, fences) for one in await world.state.unfinished() if one.run == run)
-    return _status(api, None, tuple(_node(name, host, None, "") for name, host in hosts.items()), run, ours=ours)
+    journal = _own_journal(run, await world.state.unfinished(), None, fences)
+    evidence = Evidence(run=run, api_answers=api == "answers", held=None, journal=journal, file=file)
+    return await _status(world, api, tuple(_node(name, host, None, "") for name, host in hosts.items()), evidence)
 
 
 async def _left_on_workers(world: World, nodes: Sequence[NodeObject]) -> dict[str, Maybe[HostFacts]]:
@@ -208,12 +213,16 @@ def _fences(hosts: Mapping[str, Maybe[HostFacts]]) -> list[RunRecord]:
     return [record for record in records if isinstance(record, RunRecord) and record.run]
 
 
-def _can_resume(known: KnownRun, held: lock.Holder | None, fences: Sequence[RunRecord]) -> bool:
-    """Can this machine resume the run? Not if the lock or a fence shows that another client has taken it over."""
-    past = JournalState.of(known.entries)
-    owner = lock.owner(known.nonce)
-    taken = any(f.run == known.run and f.epoch >= past.epoch and f.owner != owner for f in fences)
-    return not taken and (held is None or held.nonce_hash == lock.hash_nonce(known.nonce))
+def _own_journal(
+    run: str, known: Sequence[KnownRun], held: lock.Holder | None, fences: Sequence[RunRecord]
+) -> JournalState | None:
+    """The local journal of the run, unless the lock or a fence shows that another client has taken it over."""
+    own = next((one for one in known if one.run == run), None)
+    if own is None or (held is not None and held.nonce_hash != lock.hash_nonce(own.nonce)):
+        return None
+    past, owner = JournalState.of(own.entries), lock.owner(own.nonce)
+    taken = any(fence.run == run and fence.epoch >= past.epoch and fence.owner != owner for fence in fences)
+    return None if taken else past
 
 
 def _is_relevant(node: NodeObject) -> bool:
@@ -286,47 +295,25 @@ def _state(unit: UnitRecord) -> str:
     return f"exited {unit.exit_code}" if unit.state == "exited" else unit.state
 
 
-def _status(api: str, held: lock.Holder | None, nodes: tuple[NodeStatus, ...], run: str, *, ours: bool) -> Status:
+async def _status(world: World, api: str, nodes: tuple[NodeStatus, ...], evidence: Evidence) -> Status:
+    answer, held = await answer_of(world, evidence), evidence.held
     campaign = held.campaign if held is not None else None
     return Status(
+        answer=answer,
         api=api,
-        run=run,
+        run=evidence.run,
         epoch=held.epoch if held is not None else 0,
         who=held.who if held is not None else "",
         since=held.since if held is not None else "",
         step=held.step if held is not None else "",
         ending=held.ending if held is not None else "",
         plan=held.plan if held is not None else "",
-        ours=ours,
+        ours=evidence.journal is not None,
         nodes=nodes,
-        next=_next_command(run, nodes, campaign, ours=ours),
+        next="; ".join(answer.advice),
         campaign=campaign.name if campaign is not None else "",
         state=campaign.state if campaign is not None else "",
         approval=campaign.approval if campaign is not None else "",
-    )
-
-
-def _next_command(run: str, nodes: tuple[NodeStatus, ...], campaign: CampaignState | None, *, ours: bool) -> str:
-    if not run:
-        return "no run is in progress; to start one: kubectl upgrade-cp plan"
-    busy = [node.name for node in nodes if node.state == "running"]
-    going = f"an action is running on {', '.join(busy)}, with or without a client; " if busy else ""
-    if campaign is not None and campaign.state != "manual":
-        stopped = f"{campaign.state} at {campaign.at} ({campaign.message}); " if campaign.at else ""
-        approve = f" --approve {campaign.approval}" if campaign.needs_approval else ""
-        return (
-            f"{going}{stopped}to continue: kubectl upgrade-cp apply PLAN --campaign {campaign.name}{approve}; "
-            f"to end it: kubectl upgrade-cp abort --run {run[:8]} PLAN"
-        )
-    if ours:
-        return (
-            f"{going}if apply is no longer running, to continue: kubectl upgrade-cp apply PLAN; "
-            "to end it: kubectl upgrade-cp abort"
-        )
-    return (
-        f"{going}if apply is no longer running, its operator can continue with: kubectl upgrade-cp apply PLAN; "
-        f"if they cannot: kubectl upgrade-cp apply PLAN --take-over {run[:8]}, "
-        f"or to end it: kubectl upgrade-cp abort --run {run[:8]} PLAN"
     )
 
 

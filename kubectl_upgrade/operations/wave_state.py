@@ -54,11 +54,13 @@ async def _from_api(world: World, plan: Plan, campaign: str) -> ClusterState:
     )
     if campaign:
         return cluster
-    # without a campaign, a run records neither why it has stopped nor that it is done
+    # without a campaign, a stop needs no approval, and a run does not record that it is done
     if cluster.state == "locked":
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster), STATUS_SECONDS)
         if held is not None and held.plan == digest(plan):
-            return replace(cluster, state="running", message=f"started by {held.who}; may have stopped")
+            last = held.last_apply
+            stop = f"{last.state}: {last.reason}" if last and last.state != "running" else "may have stopped"
+            return replace(cluster, state="running", message=f"started by {held.who}; {stop}")
     if cluster.state == "pending" and _has_reached_target(plan, nodes):
         return replace(cluster, state="done", opens=None, message=f"the nodes are at {plan.cluster.to}")
     return cluster

@@ -1,4 +1,4 @@
-"""Checksums of a plan's parts, stored as comments at the end of the file. They show which parts were edited.
+"""Checksums of a plan's parts, stored in a comment at the end of the file. They show which parts were edited.
 
 They reveal edits that no comparison with a default plan can find, such as a deleted finding, node or hook. They are not
 a signature: whoever edits a plan can also edit them.
@@ -20,7 +20,7 @@ from kubectl_upgrade.planfile.trailer import Trailer, checksum, read_trailer, tr
 How: TypeAlias = Literal["added", "removed", "changed", "reordered"]
 
 _CONSTANT = {"apiVersion", "kind"}
-# steps are spelled with underscores there, so that searching or editing the file by a step's name does not hit them
+# the number of targets of each step, whose name is spelled with underscores
 _COUNT = "targets"
 # the number of workers in each pool, if there are several. The checksums of the workers are in the same order
 _POOL_SIZES = "poolSizes"

@@ -1,8 +1,7 @@
 """The values that `plan` chose for a plan's options, recorded among the checksums of its file.
 
 A checksum shows that a stage was edited, but not whether a soak became longer or shorter. With these values, a review
-can restore the stage. They are written as JSON with swapped case and separated digits, such as `TRUE` and `6_0_0`: a
-person can read that, but a search and replace in the file does not change it.
+can restore the stage.
 """
 
 from __future__ import annotations
@@ -17,7 +16,6 @@ from typing import Any, NamedTuple, TypeAlias
 # longer values, such as hashes, are not recorded; a window fits
 _LONGEST_TEXT, _LONGEST_WORD = 20, 250
 _MOST_WORDS = 500
-_AFTER_DIGIT, _SEPARATOR = re.compile("(?<=[0-9])(?=[0-9%])"), re.compile("(?<=[0-9])_(?=[0-9%])")
 
 
 class Option(NamedTuple):
@@ -29,7 +27,7 @@ class Option(NamedTuple):
 
     @property
     def word(self) -> str:
-        """`drain_node.on_timeout`, which a search for the step or the field does not find."""
+        """The option's name in the record: `drain_node.on_timeout`."""
         name = f"{self.step}.{self.field}".lstrip(".").replace("-", "_")
         return re.sub("[A-Z]", lambda letter: f"_{letter[0].lower()}", name)
 
@@ -85,8 +83,8 @@ def choice_words(plan: Mapping[str, Any]) -> Iterator[str]:
     for options in (numbers, *(options_of(stage) for hop in plan["hops"] for stage in hop["stages"])):
         for option, value in options.items():
             if is_recorded(option, value):
-                text = json.dumps(value, separators=(",", ":")).swapcase()
-                word = f"{option.word}={_AFTER_DIGIT.sub('_', text)}"
+                text = json.dumps(value, separators=(",", ":"))
+                word = f"{option.word}={text}"
                 if len(word) <= _LONGEST_WORD and " " not in word:
                     yield word
 
@@ -107,7 +105,7 @@ def read_choices(words: Iterable[str]) -> dict[Option, list[Any]]:
 def _name_and_value(word: str) -> tuple[str, Any]:
     name, sign, text = word.partition("=")
     if sign:
-        return name, json.loads(_SEPARATOR.sub("", text).swapcase())
+        return name, json.loads(text)
     name, _, text = word.partition("/")  # earlier releases wrote OPTION/BASE64
     return name, json.loads(urlsafe_b64decode(f"{text}=="))
 

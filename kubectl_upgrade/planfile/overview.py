@@ -38,6 +38,7 @@ def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
         return {"Nodes": node_counts(plan), "Steps": "none", "Waivers": _waivers(plan, today)}
     rows = {
         "Nodes": _nodes(plan),
+        "Excluded": _excluded(plan),
         "etcd": _etcd(plan),
         "Maintenance": "; ".join(_maintenance(plan)),
         "API": _api(plan),
@@ -89,6 +90,13 @@ def _nodes(plan: Plan) -> str:
     if behind := left_behind(plan):
         parts.append(f"{len(behind)} not reaching {plan.cluster.to}")
     return "; ".join(parts)
+
+
+def _excluded(plan: Plan) -> str:
+    if not plan.excluded_workers:
+        return ""
+    workers = several(len(plan.excluded_workers), "other worker")
+    return f"{workers}, which this plan does not change: {some_of(plan.excluded_workers, 10)}"
 
 
 def _nodes_with(plan: Plan, *kinds: type[Step]) -> set[str]:

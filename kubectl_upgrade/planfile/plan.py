@@ -79,6 +79,10 @@ class Plan:
     """version of the tool that wrote the plan, as major.minor; later versions can apply the plan, too"""
     cluster: PlanCluster
     waivers: tuple[Waiver, ...] = ()
+    excluded_workers: tuple[Text, ...] = ()
+    """for the review: the workers that were left out, for example by `select` or `exclude`"""
+    pool_selectors: tuple[PoolSelector, ...] = ()
+    """for the review: how the workers were assigned to `pools`; `apply` does not evaluate these selectors"""
     preflight: tuple[PreflightEntry, ...] = ()
     """the findings of the checks; every check that is not listed has passed"""
     availability: Availability | None = None
@@ -189,6 +193,14 @@ class PlanCluster:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class PoolSelector:
+    """The label selector that the workers of a pool matched when the plan was made."""
+
+    pool: Slug
+    selector: Text
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class PreflightEntry:
     """The result of a check when the plan was made. `apply` runs all checks again."""
 
@@ -289,6 +301,11 @@ class Stage:
     def is_harmless(self) -> bool:
         """Are all steps non-disruptive? Such a stage needs no health gates."""
         return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
+
+    @property
+    def changes_targets(self) -> bool:
+        """Whether the stage does more than download, back up, test and wait."""
+        return not all(planned.step.NON_DISRUPTIVE or planned.step.WAITS for planned in self.steps)
 
     @property
     def may_reboot(self) -> bool:

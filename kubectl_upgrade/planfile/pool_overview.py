@@ -21,21 +21,28 @@ def pool_rows(plan: Plan) -> dict[str, str]:
             hops = described.setdefault(stage.targets.pool, {})
             hops.setdefault(str(hop.to), []).append(", ".join(_stage(stage, targets)))
             has_own_limits |= any((stage.targets.count, stage.after, stage.max_failures, stage.drain_limit_seconds))
-    if len(described) <= 1 and not has_own_limits:
+    if len(described) <= 1 and not has_own_limits and not plan.pool_selectors:
         return {}
     drains = _drains_by_pool(plan)
     rows = {}
     for number, (pool, hops) in enumerate(described.items(), 1):
-        text = f"{pool}: {_over_hops(hops)}"
+        text = f"{_with_selector(plan, pool)}: {_over_hops(hops)}"
         if drains.get(pool):
             text += f"; drain timeout {_timeouts(drains[pool])}"
         rows[f"Pool {number}"] = text
     return rows
 
 
+def _with_selector(plan: Plan, pool: str) -> str:
+    if not plan.pool_selectors:
+        return pool
+    selector = next((one.selector for one in plan.pool_selectors if one.pool == pool), "matched by no selector")
+    return f"{pool} ({selector})"
+
+
 def _stage(stage: Stage, targets: Sequence[Target]) -> Iterator[str]:
     if isinstance(stage.targets, PoolTargets) and stage.targets.count:
-        yield several(len(targets), "canary node")
+        yield f"{several(len(targets), 'canary node')} ({some_of([target.name for target in targets])})"
     else:
         yield several(len(targets), "worker")
     if len(targets) > 1:

@@ -42,6 +42,13 @@ def stages_of(plan: Plan) -> Iterator[tuple[Hop, Stage, tuple[Target, ...]]]:
             yield hop, stage, targets
 
 
+def last_changes(plan: Plan) -> frozenset[str]:
+    """For each node that the plan changes, the `hop/stage/target` after which it is done."""
+    names = {node.name for node in node_targets(plan)}
+    last = {one.target.name: one for one in stage_targets(plan) if one.stage.changes_targets}
+    return frozenset(str(one) for name, one in last.items() if name in names)
+
+
 def node_targets(plan: Plan) -> tuple[NodeTarget, ...]:
     """Every node of the plan: control planes, then workers pool by pool."""
     return (*plan.control_planes, *(Worker(node, pool) for pool in plan.pools for node in pool.nodes))

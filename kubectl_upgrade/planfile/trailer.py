@@ -1,7 +1,7 @@
-"""Writes and reads the comments at the end of a plan file, which record the plan as it was generated.
+"""Writes and reads the comment at the end of a plan file, which records the plan as it was generated.
 
-Each line is a label and words: `# pools: w1=392faee3` is the entry `pools/w1`. Every line has its label, so deleting
-one does not change the meaning of the others.
+The record consists of lines with a label and words: `# pools: w1=392faee3` is the entry `pools/w1`. Earlier releases
+wrote these lines into the file. They are now packed into one word, because they mean nothing to a reviewer.
 """
 
 from __future__ import annotations
@@ -10,26 +10,26 @@ import hashlib
 import json
 import re
 from collections.abc import Iterator, Mapping
-from textwrap import wrap
 from typing import NamedTuple
 
 from kubectl_upgrade.model.text import encoding_of
+from kubectl_upgrade.planfile.packing import pack, unpack
 
-_START = "# Checksums of the generated plan."
-_HEADING = f"""\
-{_START} They are only comments, and `apply` does not execute them. Leave them as they are:
-# `show` uses them to list your edits. Values are spelled like TRUE and 1_2, so that a search and replace skips them."""
-_WIDTH = 120
+_HEADING = "# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:"
+_PACKED = re.compile(r"\s*+#[ \t]*+([A-Za-z]++)")
 _FIELDS, _VALUES = "fields", "values"
-# the checksum of the details and values: a command such as `sed /w3/d` deletes some of them, too
-_ALL = "all"
-# a detail, so that a part cannot be deleted together with its checksum
-_PART_COUNT = "checksums/parts"
 _LINE = re.compile(r"^[ \t]*#[ \t]*([\w.-]{1,100}): (.*)", re.ASCII | re.MULTILINE)
 _ENTRY = re.compile(r"(?<= )([\w./-]{1,300})=([0-9a-f]{1,8})\b", re.ASCII)
 _VALUE = re.compile(r"(?<= )[\w.]{1,300}=[!-~]{1,300}", re.ASCII)
 _HOP = re.compile("v[0-9]")
-# the headings of earlier releases, whose lines have no labels; the oldest files have only the second block
+
+# the heading of earlier releases that did not pack the lines
+_UNPACKED = "# Checksums of the generated plan."
+# their checksum of the details and values, and their number of parts, which reveal deleted words
+_ALL, _PART_COUNT = "all", "checksums/parts"
+# they wrote `true` and `600` as `TRUE` and `6_0_0`
+_DIGIT_SEPARATOR = re.compile("(?<=[0-9])_(?=[0-9%])")
+# the headings of even earlier releases, whose lines have no labels; the oldest files have only the second block
 _OLD_DETAILS = "# Checksums of single nodes, fields and findings, and the number of targets of each step."
 _OLD_PARTS = "# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited."
 _OLD_VALUE = "was/"
@@ -50,28 +50,34 @@ class Trailer(NamedTuple):
 
 def trailer_lines(trailer: Trailer) -> Iterator[str]:
     """The last lines of a plan file."""
-    details = {**trailer.details, _PART_COUNT: str(len(trailer.parts or {}))}
-    parts = {_ALL: checksum([details, trailer.values]), **(trailer.parts or {})}
     sections: dict[str, list[str]] = {}
-    for path, value in {**parts, **details}.items():
+    for path, value in {**(trailer.parts or {}), **trailer.details}.items():
         label, _, name = path.partition("/") if "/" in path else (_FIELDS, "", path)
         sections.setdefault(label, []).append(f"{name}={value}")
+    sections[_VALUES] = trailer.values
     yield _HEADING
-    for label, words in (sections | {_VALUES: trailer.values}).items():
-        margin = f"# {label}: "
-        lines = wrap(" ".join(words), _WIDTH - len(margin), break_long_words=False, break_on_hyphens=False)
-        yield from (margin + line for line in lines)
+    yield "# " + pack("\n".join(f"# {label}: {' '.join(words)}" for label, words in sections.items()))
 
 
 def read_trailer(file: bytes) -> Trailer:
     """Read the comments of this or an earlier release."""
     text = file.decode(encoding_of(file))
-    if text.rfind(_START) <= text.rfind(_OLD_PARTS):
+    heading = max((_OLD_PARTS, _UNPACKED, _HEADING), key=text.rfind)
+    if heading == _OLD_PARTS:
         return _old_trailer(text)
+    rest = text.rpartition(heading)[2]
+    if heading == _UNPACKED:
+        return _unpacked_trailer(rest)
+    packed = _PACKED.match(rest)
+    parts, details, values = _parse_lines(unpack(packed[1]) if packed else "")
+    return Trailer(parts or None, details, values, damaged=not parts)
+
+
+def _parse_lines(text: str) -> tuple[dict[str, str], dict[str, str], list[str]]:
     parts: dict[str, str] = {}
     details: dict[str, str] = {}
     values: list[str] = []
-    for label, words in _LINE.findall(text.rpartition(_START)[2]):
+    for label, words in _LINE.findall(text):
         if label == _VALUES:
             values += _VALUE.findall(f" {words}")
         elif label == _FIELDS:
@@ -79,8 +85,15 @@ def read_trailer(file: bytes) -> Trailer:
         else:
             entries = parts if _HOP.match(label) else details
             entries.update((f"{label}/{name}", value) for name, value in _ENTRY.findall(f" {words}"))
-    if parts.pop(_ALL, "") != checksum([details, values]):
+    return parts, details, values
+
+
+def _unpacked_trailer(text: str) -> Trailer:
+    parts, details, words = _parse_lines(text)
+    if parts.pop(_ALL, "") != checksum([details, words]):
         return Trailer(parts or None, {}, [], damaged=True)
+    pairs = (word.split("=", 1) for word in words)
+    values = [f"{name}={_DIGIT_SEPARATOR.sub('', value).swapcase()}" for name, value in pairs]
     count = str(len(parts))
     return Trailer(parts or None, details, values, damaged=details.pop(_PART_COUNT, count) != count)
 

@@ -213,6 +213,8 @@ def _describe_targets(stage: Stage, targets: tuple[Target, ...]) -> str:
     chosen = stage.targets
     if isinstance(chosen, PoolTargets):
         nodes = "1 node" if len(targets) == 1 else f"{len(targets)} nodes"
+        if chosen.count and targets:
+            nodes += f" ({some_of([target.name for target in targets], _NAMED)})"
         return f"Pool {chosen.pool}, {nodes}"
     if chosen == "all":
         return f"All {len(targets)} nodes"

@@ -10,12 +10,13 @@ from kubectl_upgrade.checks import CHECKS, CheckResult
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool
 from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.text import natural_sort_key, visible
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.findings import equal_ones_together
-from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PreflightEntry
+from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PoolSelector, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.passes import PassInputs, complete_plan
 from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
@@ -62,6 +63,8 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         ),
         control_planes=basis.control_planes,
         pools=basis.pools,
+        excluded_workers=_excluded_workers(basis, rollback=way[1] < way[0]),
+        pool_selectors=tuple(_pool_selectors(basis)),
         preflight=equal_ones_together(_preflight(basis.check_results)),
         waivers=tuple(
             replace(waiver, kubeadm_errors=errors_of(waiver.check, basis.check_results))
@@ -79,6 +82,19 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         window=options.pool_options.window,
     )
     return complete_plan(plan, inputs)
+
+
+def _excluded_workers(basis: Basis, *, rollback: bool) -> tuple[str, ...]:
+    """Nodes of Machines do not count, because their controllers replace them anyway."""
+    left_out = left_out_of(basis.facts, basis.options.selection, rollback=rollback)
+    return tuple(sorted(map(visible, left_out - basis.facts.machines.owners.keys()), key=natural_sort_key))
+
+
+def _pool_selectors(basis: Basis) -> Iterator[PoolSelector]:
+    for pool in basis.pools:
+        defined = label_pool_of(basis.options.label_pools, pool.name)
+        if defined and defined.selector:
+            yield PoolSelector(pool=pool.name, selector=visible(defined.selector))
 
 
 def order_of(

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import are_upgraded
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
@@ -66,7 +67,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     if maintenance is not None:
         members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
-    # a plan does not pin whether it has left out workers, and earlier releases did not test control planes
+    # earlier releases did not record excluded workers, and did not test control planes
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
     inputs = PassInputs(nodes=node_count(plan), only_control_planes=only_control_planes)
     made = complete_plan(replace(plan, availability=PROBE, surge=(), hops=hops), inputs)
@@ -74,6 +75,8 @@ def default_plan(plan: Plan) -> DefaultPlan:
 
 
 def _variants(plan: Plan) -> Iterator[str]:
+    if plan.excluded_workers:
+        yield f"workers are excluded: {some_of(plan.excluded_workers)}"
     for hop in plan.hops:
         if not _restarts_once(hop) and not leaves_control_planes(plan):
             yield f"{hop.to}: control plane components restart one at a time, separately from their kubelet"
@@ -222,6 +225,6 @@ def _label_pools(plan: Plan) -> tuple[LabelPool, ...]:
 
 
 def node_count(plan: Plan) -> int:
-    """All nodes of the plan, including those of MachineDeployments."""
-    workers = sum(len(pool.nodes) for pool in plan.pools)
+    """All nodes that the plan knows of, including excluded workers and those of MachineDeployments."""
+    workers = sum(len(pool.nodes) for pool in plan.pools) + len(plan.excluded_workers)
     return len(plan.control_planes) + workers + sum(entry.replicas for entry in plan.machine_deployments)

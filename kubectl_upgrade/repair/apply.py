@@ -116,13 +116,14 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
     await run.history.record(
         journal_event.TakesOver(str(1 + max(run.history.epoch, *(fence.epoch for fence in fences))))
     )
+    options.note_run_acquired()
     return run
 
 
 async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
     history, cluster = run.history, run.plan.cluster
     try:
-        await history.record(journal_event.ApplyBegins(run.options.who, tool=run.options.tool))
+        await history.record(run.options.begin_event())
         if not history.digest:
             await history.record(
                 journal_event.RunBegins(
@@ -132,8 +133,7 @@ async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]])
         return await work(run)
     except UpgradeError as error:
         with suppress(UpgradeError):  # the first error matters more
-            how = "stopped" if isinstance(error, StoppedError) else "failed"
-            await history.record(journal_event.ApplyEnds(how, message=str(error), fix=error.fix))
+            await history.record(run.options.end_event(error, run.world.clock.now()))
         raise
     finally:
         await history.journal.close()

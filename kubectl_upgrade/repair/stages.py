@@ -61,7 +61,9 @@ class Stages:
             if stage.stage == "copy":
                 await self._choose_source()
             if run.options.limits.pause_after in {stage.stage, f"{HOP}/{stage.stage}"}:
-                raise StoppedError(f"paused after the stage {stage.stage}", fix="run apply again to continue")
+                pause = StoppedError(f"paused after the stage {stage.stage}", fix="run apply again to continue")
+                pause.next_pause_after = ""
+                raise pause
 
     async def _choose_source(self) -> None:
         copies = {step.target: revision for step, revision in self.revisions.items() if step.stage == "copy"}

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
-from shlex import quote
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.availability import api_availability, missing_figures
 from kubectl_upgrade.report.differences import ABOUT, notes, title
@@ -158,8 +158,8 @@ def apply_hint(what: str, path: str, digest: str, *, refused: bool) -> str:
     """The command that applies what was reviewed. The path is untrusted: the plan's author may have chosen it."""
     if refused:
         return "**Not ready to run:** see the warnings for what `apply` refuses."
-    word = quote(escape_for_terminal(path.replace("`", "").replace("\n", " ")))
-    return f"To run exactly {what}: `kubectl upgrade-cp apply {word} --digest {digest}`"
+    file = escape_for_terminal(path.replace("`", "").replace("\n", " "))
+    return f"To run exactly {what}: `{ApplyCommand(file=file, digest=digest)}`"
 
 
 def warning_blocks(warnings: Sequence[str]) -> Iterator[str]:

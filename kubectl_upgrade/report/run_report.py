@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Literal, TypeAlias
 
 from kubectl_upgrade.differences.summary import Differences, differences_of
@@ -94,6 +94,7 @@ class TargetReport:
     why: str = ""
     """why it was skipped or failed"""
     works: list[Work] = field(default_factory=list)
+    soaks: list[Work] = field(default_factory=list)
     told: list[str] = field(default_factory=list)
     """lines that its steps recorded, most of them with a tag of model/tagged_lines.py"""
 
@@ -239,6 +240,8 @@ class _Replay:
                 self._step(event, at)
             case journal_event.TargetBegins() | journal_event.TargetDone() | journal_event.TargetSkipped():
                 self._target(event)
+            case journal_event.Soaked():
+                self._soak(event, at)
             case journal_event.ApplyEnds():
                 last.how = "stopped" if event.subject == "stopped" else "failed"
                 last.message, last.fix = redacted(event.message), redacted(event.fix)
@@ -248,6 +251,14 @@ class _Replay:
                 last.how = self._report.state = "aborted" if self._ending == "aborted" else "done"
             case journal_event.RunEnds():
                 self._report.state = "withdrawn"
+
+    def _soak(self, event: journal_event.Soaked, at: datetime) -> None:
+        if event.seconds is None:  # earlier releases did not record it
+            return
+        began = at - timedelta(seconds=event.seconds)
+        for name in self._targets.keys() & event.nodes:
+            soak = Work(stage=event.subject, target=name, step="soak", began=began, ended=at, how="done")
+            self._targets[name].soaks.append(soak)
 
     def _step(
         self, event: journal_event.StepBegins | journal_event.StepDone | journal_event.StepFailed, at: datetime

@@ -21,6 +21,8 @@ class SkippedTrial:
     reason: str
 
     def __str__(self) -> str:
+        if self.step == "soak":
+            return visible(f"the soak of {self.version} on {some_of(self.nodes)} was empty: {self.reason}")
         return visible(f"{self.step} for {self.version} skipped a test on {some_of(self.nodes)}: {self.reason}")
 
 

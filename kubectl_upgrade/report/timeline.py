@@ -84,7 +84,7 @@ def _bar(axis: Axis, since: datetime, until: datetime, kind: str, tooltip: str, 
 
 
 def _lane(target: TargetReport, axis: Axis) -> Element:
-    marks = [_work(work, axis) for work in target.works]
+    marks = [_work(work, axis) for work in (*target.works, *target.soaks)]
     about = f"{target.name}: {target.result}, {several(len(target.works), 'step')}"
     return _row(target.name, about, marks, axis, duration(target.seconds))
 

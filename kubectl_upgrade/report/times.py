@@ -19,7 +19,7 @@ Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
 def kind_of(step: str) -> Kind:
     """The kind of work that a step belongs to. Repairs and steps that a plan renames with `as` have only a name."""
     if step not in STEPS:
-        return "waits" if step.startswith("wait-") else "rest"
+        return "waits" if step == "soak" or step.startswith("wait-") else "rest"
     work = STEPS[step].WORK
     return "rest" if work == "housekeeping" else work
 

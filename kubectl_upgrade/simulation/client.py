@@ -12,6 +12,7 @@ from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, HookFailedError, Moment, Point, UnplannedError
 from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
+from kubectl_upgrade.simulation.workload_faults import block_drains, crash_new_pods
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +102,10 @@ class Client:
                 raise HookFailedError(fault.text or "simulated failure", fault.exit_code)
             case "node-reboot":
                 reboot(cluster, cluster.nodes[point.node or fault.node])
+            case "drain-blocked":
+                block_drains(cluster)
+            case "workload-crashes":
+                crash_new_pods(cluster)
             case "client-freeze":
                 self.frozen_until = max(self.frozen_until, cluster.now + fault.seconds)
             case "client-kill":

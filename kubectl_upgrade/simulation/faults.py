@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, fields, replace
 from random import Random
@@ -18,9 +19,14 @@ Kind: TypeAlias = Literal[
     "kubeadm-killed",  # the action's process is killed in that phase: exit code 137
     "action-fails",  # the action exits in that phase with `exit_code` and `text`
     "hook-fails",  # the operator's hook, given as the `action`, exits with `exit_code` and `text`
+    "drain-blocked",  # a PodDisruptionBudget forbids the evictions of the sample application
+    "workload-crashes",  # its new pods crash-loop
 ]
 
 HOOK_CALL = "hooks.run"
+# these fire when a pod of the sample application is evicted
+AT_EVICTIONS = frozenset({"drain-blocked", "workload-crashes"})
+_EVICTION = re.compile("/api/v1/namespaces/shop/pods/web-.*/eviction")
 _AT_PHASES_ONLY = frozenset({"kubeadm-killed", "action-fails", "node-stays-away"})
 
 
@@ -82,7 +88,13 @@ class Fault:
     text: str = ""
 
     def matches(self, point: Point) -> bool:
+        wanted = ("call", "node", "path", "action", "phase", "moment")
+        return self._can_fire_at(point) and all(getattr(self, name) in {"", getattr(point, name)} for name in wanted)
+
+    def _can_fire_at(self, point: Point) -> bool:
         if self.kind in _AT_PHASES_ONLY and point.call:
+            return False
+        if self.kind in AT_EVICTIONS and not _EVICTION.fullmatch(point.path):
             return False
         if self.kind == "client-freeze" and not point.call:
             return False
@@ -90,10 +102,7 @@ class Fault:
             return False
         if self.kind == "hook-fails" and point.call != HOOK_CALL:
             return False
-        if self.kind == "api-unreachable" and not point.call.startswith("cluster."):
-            return False
-        wanted = ("call", "node", "path", "action", "phase", "moment")
-        return all(getattr(self, name) in {"", getattr(point, name)} for name in wanted)
+        return self.kind != "api-unreachable" or point.call.startswith("cluster.")
 
 
 class Faults:

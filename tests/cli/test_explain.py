@@ -81,7 +81,8 @@ def test_every_explanation_fits_a_terminal(name: str, capsys: pytest.CaptureFixt
         ("cgroups-v1", "cgroup-v1"),
         ("drain_node", "drain-node"),
         ("etcd-member", "etcd-members"),
-        ("zzz", "lists them all"),
+        ("zzz", "explain"),
+        ("prepareahead", "prepareAhead"),
     ],
 )
 def test_an_unknown_name_is_a_usage_error(name: str, suggestion: str) -> None:
@@ -125,3 +126,8 @@ def test_no_default_is_named_that_plan_replaces(name: str) -> None:
                     assert said[field] == f"default {text}", (step["do"], field)
                 elif written := re.match(r"`plan` writes (\w+)", said.get(field, "")):
                     assert written[1] in {text, "a"}, (step["do"], field)
+
+
+@pytest.mark.parametrize("name", ["prepareAhead", "keepMajority", "drainTimeout", "no-backup", "blocker/cgroup-v1"])
+def test_fields_and_warnings_are_explained(explained: Callable[[str], str], name: str) -> None:
+    golden.check(explained(name), name.partition("/")[0])

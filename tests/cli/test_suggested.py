@@ -55,3 +55,11 @@ def test_no_secret_is_added() -> None:
 def test_without_flags_nothing_is_added() -> None:
     suggested.remember(Connection())
     assert for_display("kubectl upgrade-cp abort") == "kubectl upgrade-cp abort"
+
+
+def test_secrets_in_urls_become_placeholders() -> None:
+    suggested.remember(Connection(server="https://me:sesame@api", binaries_url="https://mirror/q7Zx91LmT4vB0aKe/k8s"))
+    assert shlex.split(for_display("kubectl upgrade-cp status"))[4::2] == [
+        "https://USER:PASSWORD@api",
+        "https://mirror/TOKEN/k8s",
+    ]

@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.commands.status import lines
 from kubectl_upgrade.cli.main import keep_traceback
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.operations.status import NodeStatus, Status
+from kubectl_upgrade.operations.status_answer import Answer
 
 # a window title, colours, a one-byte CSI, an overwritten line, text from right to left
 ESCAPES = ("\x1b]0;owned\x07", "\x1b[2J", "\x9b2J", "fine\rfake", "\u202egnp.exe", "a\x08b", "a\u2028b")
@@ -44,6 +45,7 @@ def test_foreign_text_adds_no_lines_to_status(text: str) -> None:
         output=(text,),
     )
     found = Status(
+        answer=Answer(state="failed", reason=text, since=text, nodes_done=0, nodes_planned=1, advice=(text,)),
         api=text,
         run="0" * 32,
         epoch=1,
@@ -57,7 +59,7 @@ def test_foreign_text_adds_no_lines_to_status(text: str) -> None:
         next="wait",
     )
     output = list(lines(found))
-    assert [line.split(" ")[0] for line in output] == ["API", "run", "at", "ending", "node", "", "next"]
+    assert [line.split(" ")[0] for line in output] == ["Failed:", "0", "", "", "API", "run", "at", "ending", "node", ""]
     assert all(line.isprintable() for line in output)
 
 

@@ -69,7 +69,7 @@ def test_apply_repairs_a_power_failure_during_kubeadm_and_a_killed_dpkg(cluster:
     assert evidence
     assert "dpkg" in Path(evidence[1]).read_text()
     status = operator.run("status").stdout
-    assert re.search(rf"node   w1 .*apt-install-kubelet {TO[1:]}: exited [1-9]", status)
+    assert re.search(r"node   w1 .*apt-install-kubelet: exited [1-9]", status)
     operator.run("apply", str(plan), "--yes")
     assert_upgraded(cluster)
     ends = [(trace.node, trace.action, trace.exit_code) for trace in load(traces)]

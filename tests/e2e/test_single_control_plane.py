@@ -170,8 +170,8 @@ def test_a_client_killed_while_the_api_is_away_can_go_on(single: Lab, tmp_path: 
     apply.communicate()
     status = operator.run("status").stdout
     output = operator.run("apply", str(plan), "--yes").stderr
-    assert re.search(rf"node   cp1 .*kubeadm-apply {TO} .*: (running|exited 0)", status)
-    assert re.search(r"kubectl upgrade-cp apply .*PLAN", status), status
+    assert re.search(r"node   cp1 .*kubeadm-apply: (running|exited 0)", status)
+    assert re.search(rf"kubectl upgrade-cp apply .*{plan.name}", status), status
     assert f"is at {TO}" in output
     assert _versions(single) == {(TO, False)}
     assert single.run("cp1", "ls /etc/kubernetes/tmp | grep -c kubelet-config").out.strip() == "1"
@@ -203,7 +203,7 @@ def test_an_api_server_broken_by_a_wrong_flag_can_be_repaired(single: Lab, tmp_p
     assert BAD_GATE in Path(evidence[1]).read_text()
 
     status = operator.run("status").stdout
-    assert re.search(rf"node   cp1 .*kubeadm-apply {TO} .*: exited 137", status)
+    assert re.search(r"node   cp1 .*kubeadm-apply: exited 137", status)
     again = operator.run("apply", str(plan), "--yes", code=5).stderr
     assert "continues over ssh" in again
 

@@ -47,7 +47,7 @@ def test_a_restart_goes_on_after_its_client_was_killed(record: UpgradeRecord) ->
 def test_status_shows_the_running_action_without_a_client(record: UpgradeRecord) -> None:
     """Printed for somebody who has neither the plan nor the state folder."""
     # on a busy machine it may just have ended
-    assert re.search(rf"node   cp1 .*in process.*{REPLACE} {TO} .*: (running, started 2|exited 0)", record.status)
+    assert re.search(rf"node   cp1 .*in process.*{REPLACE}: (running, started 2|exited 0)", record.status)
     assert re.search(r"--take-over [0-9a-f]{8}", record.status)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -92,7 +93,7 @@ def test_no_worker_starts_outside_the_maintenance_window(lab: Lab, tmp_path: Pat
     assert lines_with(closed, later, "opens"), closed
     assert kubelets(lab) == dict.fromkeys(WORKERS, FROM)
     assert all(untouched(lab, name) for name in WORKERS)
-    operator.run("abort")
+    assert json.loads(operator.run("status", "-o", "json").stdout)["run"] == ""
 
 
 def test_a_blocking_budget_is_reported_and_its_node_stays_unchanged(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any, TypeVar
 
 import pytest
@@ -166,11 +167,11 @@ async def test_the_lock_of_another_run_is_never_overwritten(
 
 async def test_a_later_epoch_of_the_run_takes_it_over(cluster: Cluster) -> None:
     await lock.take(cluster, claim(), create=True)
-    await lock.note_step(cluster, claim().fence, "v1.35.4/workers/w1")
+    await lock.note_step(cluster, claim().fence, "v1.35.4/workers/w1", lock.Progress(0, 1))
     taken = await lock.take(cluster, claim(epoch=2, nonce="m"), create=False)
     with golden.raises(LockedError, "0badcafe"):
         await lock.require(cluster, claim().fence)
-    for late in (lock.note_step, lock.note_pause, lock.note_ending):
+    for late in (partial(lock.note_step, progress=lock.Progress(0, 1)), lock.note_pause, lock.note_ending):
         with pytest.raises(LockedError, match="taken over"):
             await late(cluster, claim().fence, "x")
     with pytest.raises(LockedError, match="taken over"):
@@ -199,7 +200,7 @@ async def test_a_change_by_others_is_read_before_the_next_try(cluster: Cluster) 
     assert slower.changes == 2
     fence = claim(epoch=2, nonce="m").fence
     slower = ContestedApi(cluster, touch, touch)
-    await lock.note_step(slower, fence, "s")
+    await lock.note_step(slower, fence, "s", lock.Progress(0, 1))
     assert slower.changes == 3
     slower = ContestedApi(cluster, touch)
     await lock.release(slower, fence)
@@ -220,8 +221,8 @@ async def test_the_recorded_step_stays_in_the_lock(cluster: Cluster) -> None:
     fence = claim().fence
     for pause in ("a/b", "c/d", "a/b"):
         await lock.note_pause(cluster, fence, pause)
-    await lock.note_step(cluster, fence, "one")
-    await lock.note_step(cluster, fence, "two")
+    await lock.note_step(cluster, fence, "one", lock.Progress(0, 1))
+    await lock.note_step(cluster, fence, "two", lock.Progress(0, 1))
     await lock.note_ending(cluster, fence, "aborted")
     found = await lock.require(cluster, fence)
     assert (found.paused, found.step, found.ending, found.who) == (("a/b", "c/d"), "two", "aborted", "n@test")

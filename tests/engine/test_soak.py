@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planner.options import PoolOptions
+from kubectl_upgrade.report.run_report import run_report_of
+from kubectl_upgrade.report.timeline import timeline
 from kubectl_upgrade.simulation.api_paths import PODS, Location
 from tests.support import golden
 from tests.support.drains import add_workload, notes, options, small
@@ -23,6 +27,9 @@ async def test_the_pause_and_the_summary_name_an_empty_soak():
     summary = await finish(operator, plan)
     golden.check_lines(summary, "warning", "soak", "w1")
     assert "Skipped: soak" in summary.splitlines()[-1]
+    ((stored,),) = operator.model.folder.runs.values()
+    (table,) = timeline(run_report_of(stored.run, [*map(json.loads, stored.entries)]))
+    assert len(lines_with("\n".join(table.itertext()), "soak", "600.0 s")) == 1
 
 
 @pytest.mark.slow

@@ -31,6 +31,7 @@ async def test_status_says_that_nothing_runs(operator: Operator) -> None:
     assert (status.api, status.run, status.ours) == ("answers", "", False)
     assert [node.name for node in status.nodes] == ["cp1", "cp2", "cp3"]
     assert all(node.ready and not node.working and not node.action for node in status.nodes)
+    assert status.answer.state == "none"
     assert status.next.endswith("kubectl upgrade-cp plan")
 
 
@@ -55,7 +56,8 @@ async def test_a_run_without_a_client_seen_by_its_operator_and_by_another(operat
     assert (cp1.working, cp1.state) == (True, "running")
     golden.check(cp1.action, "replace-control-plane", "v1.35.4")
     assert cp1.since.startswith("2026-01-01T00:0")
-    golden.check(own.next, "cp1")
+    golden.check(own.next, "apply PLAN")
+    assert own.answer.state == "unknown", "nothing shows whether a client without an availability probe is alive"
     assert f"--take-over {own.run[:8]}" in others.next
     assert (own.ours, others.ours) == (True, False)
 
@@ -96,12 +98,14 @@ async def test_status_works_without_an_api_server(operator: Operator) -> None:
     own = await status_of(simulated_world(operator.model))
     assert own.run == run
     assert "no answer" in own.api
+    assert (own.answer.state, own.answer.nodes_done, own.answer.nodes_planned) == ("unknown", 0, 6)
     assert _node(own, "cp1").state == "running"
     assert _node(own, "cp1").ready is None
     other = simulated_world(operator.model, Folder(3, "other"))
     with golden.raises(AccessError):
         await status_of(other)
-    assert (await status_of(other, plan)).run == run
+    others = await status_of(other, plan)
+    assert (others.run, others.answer.nodes_done) == (run, None)
     for name in ("cp1", "cp2", "cp3"):
         cut_ssh(operator.model, operator.model.nodes[name], 3600)
     with golden.raises(AccessError):

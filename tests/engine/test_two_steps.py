@@ -222,7 +222,7 @@ async def test_after_an_abort_a_new_plan_makes_the_upgrade_final(options):
     assert as_which(model) == {(TO, "v1.36")}
     golden.check_lines(printed, "v1.36", "emulating")
     status = await status_of(simulated_world(model))
-    assert any(line.endswith("emulate v1.36; a new plan makes that final") for line in lines(status))
+    assert any("emulate v1.36" in line and f"plan --to {TO}" in line for line in lines(status))
     with golden.raises(UsageError):
         await planned(operator)
     plan = await planned(operator, options=replace(options, two_step=False))

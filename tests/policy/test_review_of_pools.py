@@ -8,6 +8,7 @@ from datetime import date
 
 import pytest
 
+from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
@@ -29,6 +30,7 @@ pools:
 GPU = "- {name: gpu, selector: tier=gpu, maxUnavailable: 2, maxFailures: 2, drainTimeout: 30s}\n"
 TIERS = (*["web"] * 4, *["ceph"] * 6)
 (RELEASED,) = (release / "plans" for release in RELEASES if release.name == "43fdb2b3")
+UNPACKED = RELEASED.parents[1] / "cb53f1e9/plans"
 _PLANS = {}
 
 
@@ -119,10 +121,10 @@ def test_a_warning_covers_only_the_edit_that_causes_it():
     assert list(warnings(text)) == ["max-unavailable", "edited/maxUnavailable"]
 
 
-@pytest.mark.parametrize("pool", ["storage", "web"], ids=["new", "released"])
-def test_a_stage_that_is_deleted_with_its_checksum_is_noticed(pool):
-    text = planned() if pool == "storage" else (RELEASED / "policy-upgrade.yaml").read_text()
-    text = edited(text, (rf"  - stage: {pool}-canary\n(    .*\n)+", ""), (rf" {pool}-canary=\w+", ""))
+@pytest.mark.parametrize("plans", [RELEASED, UNPACKED], ids=["uncounted", "counted"])
+def test_a_stage_that_is_deleted_with_its_checksum_is_noticed(plans):
+    text = (plans / "policy-upgrade.yaml").read_text()
+    text = edited(text, (r"  - stage: web-canary\n(    .*\n)+", ""), (r" web-canary=\w+", ""))
     assert {"removed/canary", "removed/soakSeconds"} <= warnings(text).keys()
     without_counts = edited(text, (" canary=1", ""), (" soakSeconds=1", ""))
     assert "no-checksums" in warnings(without_counts)
@@ -131,5 +133,25 @@ def test_a_stage_that_is_deleted_with_its_checksum_is_noticed(pool):
 
 
 def test_a_field_that_is_deleted_with_its_checksum_is_noticed():
-    text = edited(planned(), (r"\navailability: .*", ""), (r" availability=\w+", ""))
+    text = (UNPACKED / "policy-upgrade.yaml").read_text()
+    text = edited(text, (r"\navailability: .*", ""), (r" availability=\w+", ""))
     assert list(warnings(text)) == ["no-checksums"]
+
+
+def test_the_summary_names_selectors_and_canaries():
+    rows = summary(planned())
+    assert "tier=web" in rows["Pool 1"]
+    assert re.search(r"tier=ceph.*canary node \(w5\)", rows["Pool 2"])
+    assert list(warnings(edited(planned(), ('(selector: "?)tier=web', r"\1tier=gpu")))) == ["edited/poolSelectors"]
+
+
+@pytest.mark.parametrize("work", ["", "reboot: always\n"], ids=["upgrade", "maintenance"])
+def test_the_review_shows_excluded_workers_instead_of_their_side_effects(work):
+    text = planned(f"{work}exclude: [w4, w5]\n", [""] * 5)
+    screen = review(load_checked(text.encode(), "p"), text.encode())
+    golden.check(screen.summary["Excluded"], "w4, w5")
+    (departure,) = screen.departures
+    assert "w4, w5" in departure.what
+    assert warnings(text) == {}
+    with golden.raises(PlanError, "--exclude w3"):
+        summary(edited(text, (r"excludedWorkers: \[", "excludedWorkers: [w3, ")))

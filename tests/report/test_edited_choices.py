@@ -28,6 +28,7 @@ from tests.support.stages import stage_named, without_stages
 PLAN = load_checked((PLANS / "single-control-plane.yaml").read_bytes(), "p")
 SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v1.schema.json").read_text())["$defs"]
 HARMLESS = {*MAY_INCREASE, *MAY_DECREASE, *SAFEST}
+UNPACKED = RELEASES[0].parent / "cb53f1e9" / "plans"
 
 
 def values_of(hint):
@@ -142,7 +143,9 @@ def test_a_released_plan_is_judged_without_recorded_values():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("directory", [PLANS, RELEASES[0].parent / "e9e9f789" / "plans"], ids=["new", "released"])
+@pytest.mark.parametrize(
+    "directory", [PLANS, RELEASES[0].parent / "e9e9f789" / "plans", UNPACKED], ids=["new", "base64", "words"]
+)
 def test_recorded_values_survive_a_search_and_replace(directory):
     text = (directory / "canary-and-window.yaml").read_text()
     assert names(text.replace("600", "700").replace("25%", "20%").replace("skip-node", "stop")) == set()
@@ -151,7 +154,7 @@ def test_recorded_values_survive_a_search_and_replace(directory):
 
 
 def test_damaged_values_are_not_used():
-    text = (PLANS / "canary-and-window.yaml").read_text().replace("soakSeconds: 600", "soakSeconds: 700")
+    text = (UNPACKED / "canary-and-window.yaml").read_text().replace("soakSeconds: 600", "soakSeconds: 700")
     assert "no-checksums" in names(text.replace("soak_seconds=6_0_0", "soak_seconds=7_0_0"))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
@@ -18,6 +19,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.base import KINDS
+from kubectl_upgrade.report.plan_warnings.meanings import MEANINGS
 from kubectl_upgrade.report.plan_warnings.outdated_findings import PROMISES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
@@ -150,7 +152,8 @@ def test_a_released_file_without_detailed_checksums_still_shows_a_removed_node()
 
 @pytest.mark.parametrize(("lines", "expected"), [(" w3[,=]", "edited/pools"), ("window[:=]", "no-checksums")])
 def test_an_edit_that_also_deletes_checksums_is_still_a_warning(lines, expected):
-    file = RiskyEdit([(f".*({lines}).*\n", "")], [], example="canary-and-window").text().encode()
+    text = (RELEASES[0].parent / "cb53f1e9/plans/canary-and-window.yaml").read_text()
+    file = re.sub(f".*({lines}).*\n", "", text).encode()
     assert names(load_checked(file, "p"), file)[0] == expected
 
 
@@ -163,3 +166,5 @@ def test_a_check_still_makes_each_promise_in_these_words(words):
 def test_the_manual_describes_every_warning():
     page = (PLANS.parent / "docs/reference/warnings.md").read_text()
     assert [kind for kind in KINDS if f"| `{kind}" not in page] == []
+    without_links = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", page)
+    assert dict(re.findall(r"^\| `(\S+)` \| (.*) \|$", without_links, re.MULTILINE)) == MEANINGS

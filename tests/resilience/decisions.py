@@ -12,7 +12,14 @@ from typing import Any, TypeAlias
 from kubectl_upgrade.engine.remote.actions import unit_stem
 from kubectl_upgrade.engine.run_state.events import Event, Note, StepEnds
 from kubectl_upgrade.engine.run_state.lock import holder
-from kubectl_upgrade.model.errors import PlanError, PreflightError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import (
+    AlreadyDoneError,
+    PlanError,
+    PreflightError,
+    StoppedError,
+    UpgradeError,
+    UsageError,
+)
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import RequestedVersion, Version, image_version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
@@ -279,7 +286,7 @@ async def _apply_until(now: Situation, plan: Plan, how: tuple[str, ...]) -> str:
         await _stop_where_it_would(now, until, paused)
         try:
             await now.operator.go_on(plan)
-        except PlanError as error:
+        except (AlreadyDoneError, PlanError) as error:
             # it was killed when all was done but its last record
             if "already" not in error.message or await unfinished_run(now.model):
                 raise

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -18,13 +17,16 @@ from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, who, with_connection_flags
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
 from kubectl_upgrade.cli.flags.digest import pinned_digest, require_digest
+from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan
 from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.cli.terminal.summary import print_summary
 from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_single_cluster, require_no_wave
+from kubectl_upgrade.model.apply_command import SOME_PLAN, ApplyCommand
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.text import some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks import CheckResult
@@ -32,7 +34,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.engine.ready_plan import ReadyPlan
     from kubectl_upgrade.engine.run_state.events import Estimate
     from kubectl_upgrade.engine.run_state.history import History
-    from kubectl_upgrade.engine.run_state.run import ApplyOptions
+    from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
     from kubectl_upgrade.world.backup_directory import BackupDirectory
@@ -155,7 +157,8 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import RealClock
 
-    plan = load_any_plan(file)
+    command = flags.command(SOME_PLAN if file == STDIN else str(file))
+    plan = load_any_plan(file, command)
     outcome.digest = digest(plan)
     if isinstance(plan, RepairPlan):
         check_flags(plan, flags)
@@ -174,14 +177,12 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
         notify(f"using context {world.context}")
     try:
         if isinstance(plan, RepairPlan):
-            outcome.summary += run_repair(world, plan, connection, flags)
+            outcome.summary += run_repair(world, plan, connection, flags, command)
             return
-        history = _run(world, plan, flags, backups)
+        history = _run(world, plan, flags, backups, command)
     except UpgradeError as error:
         if file != STDIN and error.resumable:
-            error.apply_again = f"kubectl upgrade-cp apply {quote(str(file))}"
-            error.apply_again += f" --campaign {flags.campaign.name}" if flags.campaign else ""
-            error.apply_again += f" --approve {error.approval}" if error.approval else ""
+            error.apply_again = str(command.after(error))
         raise
     print_summary(plan, history, verbose=flags.verbose)
     outcome.add_run(plan, history)
@@ -191,10 +192,17 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
     directory: Path, connection: Connection, flags: ApplyFlags, parallel: int, max_failures: int, outcome: Outcome
 ) -> None:
     from kubectl_upgrade.cli.waves.run import WaveOptions, apply_wave
+    from kubectl_upgrade.planfile.plan import digest
     from kubectl_upgrade.report.workloads import health_verdict
 
     def apply_one(world: World, plan: Plan) -> str:
-        history = _run(world, plan, replace(flags, confirm=False), flags.backup_directory(world.context))
+        alone = replace(
+            flags,
+            confirm=False,
+            pinned=flags.pinned and digest(plan),
+            backup_to=flags.backup_to / world.context if flags.backup_to else None,
+        )
+        history = _run(world, plan, alone, alone.backup_directory(), alone.command(SOME_PLAN))
         print_summary(plan, history, verbose=flags.verbose)
         return health_verdict(history.health)
 
@@ -205,13 +213,16 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
         pinned=flags.pinned,
         confirm=flags.confirm,
         campaign=flags.campaign,
+        pauses_on_request=bool(flags.pause_after),
         ended=outcome.add_wave,
     )
     flags.backup_directory()
     apply_wave(directory, connection, options, apply_one, flags.check)
 
 
-def _run(world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory | None) -> History:
+def _run(
+    world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory | None, command: ApplyCommand
+) -> History:
     """Run one plan, with progress output and signal handling."""
     from kubectl_upgrade.cli.terminal.progress import show_progress
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
@@ -226,9 +237,11 @@ def _run(world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory |
             backup_to=backups,
             ignored_workloads=flags.ignored,
             campaign=flags.campaign,
+            command=command,
         )
         work = perform(world, plan, apply_options, confirm=flags.confirm, take_over=flags.take_over)
-        return wait_for(world, work, apply_options.stop)
+        with advising_on_new_plan(plan):
+            return wait_for(world, work, apply_options.stop)
 
 
 async def perform(
@@ -243,7 +256,7 @@ async def perform(
     """Check the cluster, ask for confirmation, run the plan. `shown`: findings that were already printed."""
     from kubectl_upgrade.engine.apply import execute, preflight
 
-    ready = await preflight(world, plan, take_over, apply_options.campaign)
+    ready = await preflight(world, plan, take_over, apply_options.campaign, apply_options.command)
     if ready.examined is not None:
         print_check_results([one for one in ready.examined.check_results if one not in shown])
         for note in ready.examined.notes:
@@ -253,7 +266,7 @@ async def perform(
     if ready.journal is not None:
         notify(f"continuing run {ready.journal.run[:8]}")
     expected = await _estimate(world, ready)
-    if confirm and not await _confirmed(plan, world.context, expected):
+    if confirm and not await _confirmed(plan, world.context, expected, apply_options.limits):
         if ready.journal is not None:
             await ready.journal.close()
         raise StoppedError("not confirmed; nothing was changed", resumable=False)
@@ -278,8 +291,9 @@ def _held_by(found: FoundRun) -> str:
     return f", started by {held.who} at {held.since}{at}" if held is not None else ", found by its fences on the nodes"
 
 
-async def _confirmed(plan: Plan, context: str, expected: Estimate) -> bool:
+async def _confirmed(plan: Plan, context: str, expected: Estimate, limits: Limits) -> bool:
     from kubectl_upgrade.planfile.overview import node_counts
+    from kubectl_upgrade.planfile.pool_overview import window_row
     from kubectl_upgrade.report.plan_warnings.risks import risks
 
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
@@ -290,6 +304,12 @@ async def _confirmed(plan: Plan, context: str, expected: Estimate) -> bool:
         "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
     }
     notify(f"\nThis {does[plan.purpose]}: {node_counts(plan)}; {expected.line}.")
+    if window := window_row(plan):
+        notify(f"Maintenance window: {window}. Outside it, apply stops instead of waiting.")
+    if limits.only:
+        notify(f"Of the workers, this command changes only {some_of(sorted(limits.only))}.")
+    if limits.pause_after:
+        notify(f"This command stops after the stage {limits.pause_after}.")
     for risk in risks(plan):
         notify(f"warning: {risk}")
     return await ask("Type `yes` to continue: ") == "yes"

@@ -1,9 +1,9 @@
-"""`explain`: describe a check, a step or a stage."""
+"""`explain`: describe a check, step, stage, warning or field."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
@@ -17,6 +17,7 @@ from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks.base import Check
+    from kubectl_upgrade.cli.commands.explain_terms import Term
     from kubectl_upgrade.steps.base import Step
 
 _WIDTH = 100
@@ -27,9 +28,9 @@ def explain(
     name: Annotated[
         str,
         typer.Argument(
-            metavar="CHECK|STEP|STAGE",
+            metavar="NAME",
             autocompletion=explain_topics,
-            help="Name of a check, a step or a stage. If omitted, all are listed.",
+            help="A check, step, stage, warning or field. If omitted, the first three kinds are listed.",
         ),
     ] = "",
     *,
@@ -37,7 +38,7 @@ def explain(
 ) -> None:
     """Explain a check, a step or a stage: what it reads or runs, what it prevents, and how to waive or undo it.
 
-    Does not contact the cluster.
+    It also describes the warnings of a review, and the fields of plans and policies. Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planfile.plan import DRAIN
@@ -62,12 +63,27 @@ def explain(
     elif name == DRAIN and output is Output.TEXT:
         lines = _drain_waiver()
     else:
-        close = get_close_matches(name.lower().replace("_", "-"), known, n=3)
-        meant = f"did you mean {' or '.join(close)}? " if close else ""
-        raise UsageError(
-            f"there is no check, step or stage {name!r}", fix=f"{meant}`kubectl upgrade-cp explain` lists them all"
-        )
+        found = _terms_named(name, known)
+        if output is not Output.TEXT:
+            write_data([term._asdict() for term in found], output)
+            return
+        lines = (line for term in found for line in (f"{term.name} ({term.kind})", *_paragraph("  ", term.what)))
     sys.stdout.write("".join(f"{line}\n" for line in lines))
+
+
+def _terms_named(name: str, others: Sequence[str]) -> list[Term]:
+    """The warnings and fields of this name. If there are none, raises UsageError, which may suggest `others`."""
+    from kubectl_upgrade.cli.commands.explain_terms import terms
+
+    known = list(terms())
+    if found := [term for term in known if term.name == name.partition("/")[0]]:
+        return found
+    close = get_close_matches(name.lower().replace("_", "-"), {*others, *(term.name for term in known)}, n=3)
+    meant = f"did you mean {' or '.join(close)}? " if close else ""
+    raise UsageError(
+        f"there is no check, step, stage, warning or field {name!r}",
+        fix=f"{meant}`kubectl upgrade-cp explain` lists the checks, steps and stages",
+    )
 
 
 def _entries() -> Iterator[dict[str, object]]:

@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.simulation.actions import known_actions
-from kubectl_upgrade.simulation.faults import HOOK_CALL, parse_fault
+from kubectl_upgrade.simulation.faults import AT_EVICTIONS, HOOK_CALL, parse_fault
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.reboot import RebootStep
@@ -64,6 +64,11 @@ def check_faults(model: ModelCluster, planned: list[Fault], *, hooks: bool) -> N
         if fault.action and fault.action not in known:
             what = "hook" if in_hook else "action"
             raise UsageError(f"--fault: there is no {what} {fault.action}", fix=f"one of {', '.join(known)}")
+        if fault.kind in AT_EVICTIONS and (fault.node or fault.action or fault.phase):
+            raise UsageError(
+                f"--fault {fault.kind} fires at an eviction, which belongs to no node or action",
+                fix=f"use `--fault {fault.kind}`, and add nth= for a later eviction",
+            )
         if fault.kind == "node-reboot" and not fault.node:
             raise UsageError(
                 "--fault node-reboot needs a node", fix=f"for example, node={some_of(list(model.nodes), 6)}"
@@ -110,6 +115,12 @@ def advice_for_missed(model: ModelCluster, words: str) -> str:
     fault = parse_faults([words])[0]
     if fault.kind == "hook-fails" or fault.call:
         return "remove some of its conditions; `kubectl upgrade-cp show PLAN` lists the steps and hooks of each node"
+    if fault.kind in AT_EVICTIONS:
+        return "it fires when a drain evicts an application's pod; use a plan that drains workers, or a lower nth="
+    return _advice_from_actions(model, fault)
+
+
+def _advice_from_actions(model: ModelCluster, fault: Fault) -> str:
     ran = [record for record in model.trace if fault.node in {"", record.node}]
     if not ran:
         return f"this plan runs nothing on {fault.node or 'any node'}; `kubectl upgrade-cp show PLAN` lists its nodes"

@@ -138,6 +138,7 @@ def write_plan(
     Raises PreflightError if they found none but the plan is unsafe; it is then written, so that it can be corrected.
     """
     from kubectl_upgrade.cli.usable_plan import require_valid
+    from kubectl_upgrade.operations.prepare import stages_to_prepare
     from kubectl_upgrade.planfile.write import write
 
     text = write(made, origin)
@@ -145,7 +146,8 @@ def write_plan(
     if not blockers:
         require_valid(made, text)
     print_plan(made, expected)
-    print_next_commands(file, command, blocked=bool(blockers))
+    can_prepare = not made.is_rollback and bool(made.hops and stages_to_prepare(made.hops[0]))
+    print_next_commands(file, command, blocked=bool(blockers), can_prepare=can_prepare)
 
 
 def print_plan(made: Plan, expected: Estimate | None = None) -> None:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
+from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan, with_plan_command
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import (
@@ -82,7 +83,8 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     stop = Stop(command="prepare")
     with show_progress(world.clock, plan, progress, verbose=verbose, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
-        wait_for(world, _perform(preparation), stop)
+        with advising_on_new_plan(plan):
+            wait_for(world, _perform(preparation), stop)
     nodes = preparation.found
     differences = differences_of(plan, preparation.comparisons, before_run=True)
     for line in diff_lines(differences):
@@ -90,7 +92,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     for line in notes(differences):
         notify(line)
     for name, node in nodes.items():
-        notify(_result(name, node))
+        notify(_result(plan, name, node))
     for line in _forecast_lines(preparation):
         notify(line)
     if incidents := preparation.guard.incidents:
@@ -108,7 +110,8 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
             fix="fix the errors above, then run prepare again",
         )
     for forecast in preparation.forecasts:
-        require_safe_drains(plan, forecast, "prepare")
+        with advising_on_new_plan(plan):
+            require_safe_drains(plan, forecast, "prepare")
     ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
     notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}{_skipped(preparation)}")
 
@@ -131,11 +134,11 @@ async def _perform(preparation: Preparation) -> None:
     await preparation.prepare()
 
 
-def _result(name: str, node: Prepared) -> str:
+def _result(plan: Plan, name: str, node: Prepared) -> str:
     if isinstance(node.error, StoppedError):
         return f"stopped {name}"
     if node.error is not None:
-        return f"FAILED  {name}: {node.error.message}\n        -> {node.error.fix}"
+        return f"FAILED  {name}: {node.error.message}\n        -> {with_plan_command(plan, node.error)}"
     return "\n".join([f"ready   {name}", *(f"        {line}" for line in node.tried)])
 
 

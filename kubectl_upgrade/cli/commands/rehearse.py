@@ -57,9 +57,10 @@ def rehearse(
             "--fault",
             metavar="KIND[,key=value...]",
             help="Inject a fault: client-kill, ssh-cut, node-reboot, node-stays-away, kubeadm-killed, action-fails, "
-            "hook-fails or api-unreachable. Refine it with node=, action=, phase=, call=, nth=, times= or "
-            "seconds=. Without call=, the fault fires once the first step has started. node-stays-away needs a plan "
-            "that reboots nodes. Can be repeated.",
+            "hook-fails, api-unreachable, drain-blocked or workload-crashes. Refine it with node=, action=, phase=, "
+            "call=, nth=, times= or seconds=. Without call=, the fault fires once the first step has started. "
+            "node-stays-away needs a plan that reboots nodes, and the last two need one that drains workers. "
+            "Can be repeated.",
         ),
     ] = None,
     progress: ProgressFlag = ProgressForm.AUTO,
@@ -194,6 +195,7 @@ async def _apply(
     from kubectl_upgrade.cli.commands.faults import Faults
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
     from kubectl_upgrade.simulation.faults import ClientKilled
+    from kubectl_upgrade.simulation.workload_faults import repair_workload
     from kubectl_upgrade.simulation.world import simulated_world
 
     faults = Faults(model, planned)
@@ -217,6 +219,8 @@ async def _apply(
                 notify("error: same as in the previous apply")
             else:
                 print_error(error)
+            for repair in repair_workload(model):
+                notify(f"the simulated operator has {repair}")
             notify("rehearsing the next apply")
             last = error
             if isinstance(error, WindowClosedError):

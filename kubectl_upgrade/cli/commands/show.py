@@ -14,10 +14,11 @@ import typer
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import HooksFlag, hooks_directory
 from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
-from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
+from kubectl_upgrade.model.apply_command import SOME_PLAN
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.text import escape_for_terminal
 
@@ -131,7 +132,8 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
         raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
     if output is Output.MARKDOWN:
         changes = () if isinstance(plan, RepairPlan) else node_changes(plan, node)
-        typer.echo(review_markdown(screen, details, file.name, max_bytes, changes), nl=False)
+        path = SOME_PLAN if file == STDIN else str(file)
+        typer.echo(review_markdown(screen, details, path, max_bytes, changes), nl=False)
     elif output is not Output.TEXT:
         typer.echo(as_text(review_data(plan, screen, details, node), output.value), nl=False)
     else:

@@ -12,12 +12,14 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
-from kubectl_upgrade.cli.plan_file import is_wave
+from kubectl_upgrade.cli.plan_file import STDIN, is_wave
 from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
+from kubectl_upgrade.model.continuing import plan_command
+from kubectl_upgrade.model.text import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.operations.status import FirstStep, NodeStatus, Status
@@ -27,6 +29,14 @@ if TYPE_CHECKING:
 
 _POLL_SECONDS = 5.0
 _MAX_OUTPUT_LINES = 5
+_HEADLINES = {
+    "none": "No run is in progress",
+    "running": "Running",
+    "paused": "Paused",
+    "waiting": "Waiting for its window",
+    "failed": "Failed",
+    "unknown": "State unknown",
+}
 
 
 @with_connection_flags
@@ -45,7 +55,7 @@ def status(
     ] = Output.TEXT,
     watch: Annotated[bool, typer.Option("--watch", "-w", help="Print each change until the run ends.")] = False,
 ) -> None:
-    """Show what a run is doing on each node, since when, and what to do next. Changes nothing.
+    """Show whether a run is running, paused, waiting or failed, why, and what to do next. Changes nothing.
 
     If the API server does not answer, the nodes are asked over ssh. For a directory, print one row per cluster.
     """
@@ -56,10 +66,13 @@ def status(
         return
     plan, repair = upgrade_or_repair(file, connection)
     world = connection.world()
-    wait_for(world, _show(world, plan, repair, output, watch=watch))
+    path = "" if file in {None, STDIN} else str(file)
+    wait_for(world, _show(world, plan, repair, output, file=path, watch=watch))
 
 
-async def _show(world: World, plan: Plan | None, repair: RepairPlan | None, output: Output, *, watch: bool) -> None:
+async def _show(
+    world: World, plan: Plan | None, repair: RepairPlan | None, output: Output, *, file: str, watch: bool
+) -> None:
     if plan is None and repair is None:
         await require_api_or_run(world)
     from kubectl_upgrade.operations.status import ShownNodes, status_from_fences, status_of
@@ -67,9 +80,9 @@ async def _show(world: World, plan: Plan | None, repair: RepairPlan | None, outp
     shown, nodes = "", ShownNodes()
     while True:
         if repair is None:
-            found = await status_of(world, plan, nodes)
+            found = await status_of(world, plan, nodes, file)
         else:
-            found = await status_from_fences(world, [node.machine for node in repair.nodes.values()])
+            found = await status_from_fences(world, [node.machine for node in repair.nodes.values()], file)
         text = _printed(found, output)
         if text != shown:
             separator = "\n" if shown and output is Output.TEXT else ""
@@ -93,28 +106,43 @@ def lines(found: Status) -> Iterator[str]:
     return (for_display(" ".join(line.splitlines())) for line in _lines(found))
 
 
+def _answer_lines(found: Status) -> Iterator[str]:
+    answer = found.answer
+    yield _HEADLINES[answer.state] + (f": {answer.reason}" if answer.reason else ".")
+    if answer.nodes_planned:
+        yield f"{answer.nodes_done} of {several(answer.nodes_planned, 'node')} done."
+    elif found.run and answer.nodes_planned is None:
+        yield "It is not known how many nodes are done."
+    busy = [node.name for node in found.nodes if node.state == "running"]
+    if busy and answer.state != "running":
+        yield f"A step is still running on {some_of(busy)}, and continues without a client."
+    yield from (f"   -> {line}" for line in answer.advice)
+
+
 def _lines(found: Status) -> Iterator[str]:
+    yield from _answer_lines(found)
+    yield ""
     yield f"API    {found.api}"
     if found.run:
-        whose = f" of {found.who} since {found.since}, epoch {found.epoch}" if found.who else " (found on the nodes)"
+        whose = f" of {found.who} since {found.since}" if found.who else " (found on the nodes)"
         yield f"run    {found.run[:8]}{whose}"
         if found.campaign:
             yield f"in     campaign {found.campaign}, {found.state}"
         if found.step:
-            yield f"at     {found.step}"
+            stopped = f", stopped since {found.answer.since}" if found.answer.since else ""
+            yield f"at     {found.step}{stopped}"
         if found.ending:
             yield f"ending {found.ending}"
     if found.first_step is not None:
         yield f"step   {_first_step(found.first_step)}"
     for node in found.nodes:
         yield from _node_lines(node)
-    yield f"next   {found.next}"
 
 
 def _first_step(found: FirstStep) -> str:
     told = f"first of two: control planes run {found.runs} and emulate {found.behaves_as}"
     if not found.since:
-        return f"{told}; a new plan makes that final"
+        return f"{told}; to make that final: {plan_command(found.runs)}"
     return (
         f"{told} since {found.since}; until {found.until}, make it final (`apply`), or undo it (`abort`, then "
         "`rollback -o FILE`, then `apply FILE`)"
@@ -130,7 +158,7 @@ def _node_lines(node: NodeStatus) -> Iterator[str]:
     else:
         phase = ""
     marks = [ready, phase, "cordoned by the run" if node.cordoned_by_run else ""]
-    action = f"{node.action}: {node.state}, started {node.since}" if node.action else ""
+    action = f"{node.action.split()[0]}: {node.state}, started {node.since}" if node.action.strip() else ""
     yield f"node   {node.name:<10} " + "; ".join(word for word in (*marks, action, node.doing or node.said) if word)
     if node.state and node.state != "exited 0":
         yield from (f"       | {line}" for line in node.output[-_MAX_OUTPUT_LINES:])

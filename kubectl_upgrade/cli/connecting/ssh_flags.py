@@ -32,8 +32,10 @@ class Become(Enum):
 class ScriptSource(Enum):
     """Whether the scripts are uploaded to nodes on demand, or installed in advance."""
 
-    BROUGHT = "brought"
+    UPLOADED = "uploaded"
     INSTALLED = "installed"
+    BROUGHT = "brought"
+    """the earlier name of `uploaded`"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,7 +75,8 @@ class SshFlags:
         ScriptSource | None,
         typer.Option(
             "--ssh-bundle",
-            help="Upload the scripts, or use installed ones (see `bundle`).  [default: brought]",
+            metavar="uploaded|installed",
+            help="Upload the scripts, or use installed ones (see `bundle`).  [default: uploaded]",
             rich_help_panel=topics.NODES,
             hidden=True,
         ),

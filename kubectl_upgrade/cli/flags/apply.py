@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import ProgressForm
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
@@ -35,6 +36,23 @@ class ApplyFlags:
     progress: ProgressForm
     verbose: bool
 
+    def command(self, file: str) -> ApplyCommand:
+        """The call, as the basis of the commands that messages suggest."""
+        return ApplyCommand(
+            file=file,
+            digest=self.pinned,
+            campaign=self.campaign.name if self.campaign else "",
+            approve=tuple(sorted(self.campaign.approved)) if self.campaign else (),
+            take_over=self.take_over,
+            pause_after=self.pause_after,
+            only=tuple(sorted(self.only)),
+            ignore_workload=tuple(sorted(self.ignored)),
+            backup_to=str(self.backup_to or ""),
+            progress="" if self.progress is ProgressForm.AUTO else self.progress.value,
+            verbose=self.verbose,
+            yes=not self.confirm,
+        )
+
     def check(self, plan: Plan) -> None:
         """Raise UsageError if a flag does not fit the plan."""
         from kubectl_upgrade.engine.handlers.backups import backs_up
@@ -43,11 +61,11 @@ class ApplyFlags:
         if self.backup_to is not None and not any(backs_up(stage) for hop in plan.hops for stage in hop.stages):
             raise UsageError("--backup-to: the plan makes no backups (it has no backup-etcd step)", fix="leave it out")
 
-    def backup_directory(self, name: str = "") -> BackupDirectory | None:
-        """Create the directory for --backup-to, or a subdirectory of it. Raises UsageError if it is not writable."""
+    def backup_directory(self) -> BackupDirectory | None:
+        """Create the directory for --backup-to. Raises UsageError if it is not writable."""
         from kubectl_upgrade.world.backup_directory import BackupDirectory
 
-        return BackupDirectory.at(self.backup_to / name) if self.backup_to is not None else None
+        return BackupDirectory.at(self.backup_to) if self.backup_to is not None else None
 
     def limits(self, plan: Plan) -> Limits:
         """Limits from --pause-after and --only. Raises UsageError if the plan has no such stage or worker."""

@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import PreflightError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.text import duration
@@ -36,12 +37,19 @@ def check_flags(plan: RepairPlan, flags: ApplyFlags) -> None:
         raise UsageError(f"the plan has no stage {flags.pause_after}", fix=f"its stages: {', '.join(stages)}")
 
 
-def run_repair(world: World, plan: RepairPlan, connection: Connection, flags: ApplyFlags) -> list[str]:
+def run_repair(
+    world: World, plan: RepairPlan, connection: Connection, flags: ApplyFlags, command: ApplyCommand
+) -> list[str]:
     """Apply the plan with progress output. Prints the summary, and returns its lines."""
     events = JsonProgress(world.clock, world.context) if flags.progress is ProgressForm.JSON else None
     watch = events or PlainProgress(world.clock, verbose=flags.verbose)
     options = ApplyOptions(
-        who=who(), tool=full_version(), watch=watch, stop=Stop(), limits=Limits(pause_after=flags.pause_after)
+        who=who(),
+        tool=full_version(),
+        watch=watch,
+        stop=Stop(),
+        limits=Limits(pause_after=flags.pause_after),
+        command=command,
     )
     with events.begin_and_end(plan) if events else nullcontext():
         leads = leads_of(plan, with_known_nodes(from_kubeconfig(connection.options(0))))

@@ -13,7 +13,7 @@ from functools import cache
 from shlex import quote
 from typing import Any
 
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.redaction import MASK, redacted
 
 _VERBS = "annotate|apply|auth|certificate|delete|describe|drain|edit|get|label|patch|rollout|scale|taint|uncordon"
 _COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|kubectl(?= (?:-n|{_VERBS}) )")
@@ -21,6 +21,8 @@ _COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|kubec
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this plugin that kubectl does not have
 _OURS = re.compile("ssh_.*|sudo_password_file|proxy_url|binaries_url|containerd_url|hooks")
+# The path of a mirror may have a token. That of --server only selects a cluster behind a proxy, such as Rancher.
+_MAY_HOLD_SECRETS = {"server", "proxy_url", "binaries_url", "containerd_url", "as_user_extra"}
 # name of a parameter → its flag, as it was typed
 _typed: dict[str, str] = {}
 
@@ -55,7 +57,7 @@ def _parameters(name: str) -> Mapping[str, Any]:
 
 
 def _flags(connection: Any) -> Iterator[tuple[str, str]]:
-    """Yield each field's name and its flag as typed. A token is replaced by a placeholder, so it is not printed."""
+    """Yield each field's name and its flag as typed."""
     parameters = _parameters("status")
     for field in fields(connection):
         value = getattr(connection, field.name)
@@ -67,5 +69,16 @@ def _flags(connection: Any) -> Iterator[tuple[str, str]]:
             continue
         values = value if isinstance(value, list) else [value]
         texts = [str(one.value if isinstance(one, Enum) else one) for one in values]
-        shown = ["TOKEN"] if field.name == "token" else [quote(redacted(text)) for text in texts]
-        yield field.name, " ".join(f"{flag} {text}" for text in shown)
+        yield field.name, " ".join(f"{flag} {quote(_with_placeholders(field.name, text))}" for text in texts)
+
+
+def _with_placeholders(name: str, value: str) -> str:
+    """A flag's value without its secrets. The command must work, so values that cannot hold one are not searched."""
+    if name == "token":
+        return "TOKEN"
+    if name not in _MAY_HOLD_SECRETS or (name == "server" and not re.search("[@?]", value)):
+        return value
+    spelled_out = value.replace("k8s", "kube")  # its digit makes a name such as k8sbinaries look like a token
+    if redacted(spelled_out) == spelled_out:
+        return value
+    return redacted(value).replace(f"{MASK}@", "USER:PASSWORD@").replace(MASK, "TOKEN")

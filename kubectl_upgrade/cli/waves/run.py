@@ -63,6 +63,8 @@ class WaveOptions:
     """the value of --digest"""
     confirm: bool = False
     campaign: Campaign | None = None
+    pauses_on_request: bool = False
+    """--pause-after is given"""
     ended: Callable[[Wave, Mapping[str, ClusterState], int], None] = lambda *_: None
     """gets the final state of each cluster, and the number of clusters that had anything to do"""
 
@@ -186,21 +188,23 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
     notify()
     for line in wave_table(wave, queue.states, sys.stderr, nodes=False):
         notify(line)
-    if error := _outcome(queue, runner.signals, options.campaign):
+    if error := _outcome(queue, runner.signals, options):
         raise error
 
 
-def _outcome(queue: WaveQueue, signals: list[int], campaign: Campaign | None) -> UpgradeError | None:
+def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> UpgradeError | None:
     """None if every cluster is done; exit code 8 if the others only wait; else 5."""
     left = {context: found for context, found in queue.states.items() if found.state not in _FINISHED}
     if not left:
         return None
     message = f"{len(left)} of {several(len(queue.states), 'cluster')} did not finish: {_by_state(left)}"
-    if campaign is not None and signal.SIGTERM in signals:
+    if options.campaign is not None and signal.SIGTERM in signals:
         return TerminatedError(f"terminated; {message}", fix="run the same command again to continue")
     if queue.halted and queue.queued:
         message += f"; {len(queue.queued)} did not start, because failures exceed --max-failures"
     again = f"run the same command again{_approvals(left)}"
+    if options.pauses_on_request and not signals and all(found.state == "stopped" for found in left.values()):
+        again += "; to pass the stage of --pause-after, leave that flag out"
     if all(found.state in _WAITING for found in left.values()) and (signals or not queue.queued):
         return StoppedError(message, fix=f"to continue, {again}")
     return StepError(message, fix=f"fix the causes in the table, then {again}")

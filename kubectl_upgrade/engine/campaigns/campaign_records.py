@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, write_result
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import CampaignState, approval_for
+from kubectl_upgrade.engine.run_state.last_apply import state_of_stop
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.comparison import Comparison
-from kubectl_upgrade.model.errors import ApiError, LockedError, StoppedError, UpgradeError, WindowClosedError
+from kubectl_upgrade.model.errors import ApiError, LockedError, UpgradeError
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.planfile.plan import digest
 
@@ -30,9 +30,7 @@ def state_after(run: Run, error: UpgradeError) -> CampaignState | None:
     approval = approval_for(stage.stage, run.fence, run.failed)
     if current.needs_approval:
         return replace(current, approval=approval, failed_units=failed_units)  # keep the message of the first stop
-    state: Literal["waiting", "paused", "failed"] = "failed"
-    if isinstance(error, StoppedError):
-        state = "waiting" if isinstance(error, WindowClosedError) else "paused"
+    state = state_of_stop(error)
     return replace(
         current,
         state=state,

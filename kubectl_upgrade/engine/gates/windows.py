@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from kubectl_upgrade.engine.gates.extensions import allowance, declared_extension
 from kubectl_upgrade.engine.remote.fences import run_records
 from kubectl_upgrade.engine.resume.evidence import Traces
@@ -9,9 +11,28 @@ from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
+from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of, window_seconds_needed
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+
+
+def require_window_for_new_run(plan: Plan, pause_after: str, now: datetime) -> None:
+    """Raise WindowClosedError if a new run would only get as far as its downloads.
+
+    It must not even start: a run takes over the downloads and trial results of `prepare`, and deletes them at its end.
+    """
+    for hop in plan.hops[:1]:
+        for stage in hop.stages:
+            sequence = sequence_of(hop, stage, [node.name for node in plan.control_planes])
+            if stage.window and (sequence or stage.works_on_pool):
+                seconds = window_seconds_needed(stage, sequence)
+                needs = f"the control planes need {seconds} s" if sequence else f"a node needs {seconds} s"
+                if error := _does_not_fit(now, hop, stage, seconds, needs):
+                    error.add_note("Nothing was changed or locked. To download in advance, use `prepare`.")
+                    raise error
+                return
+            if stage.changes_targets or stage.after or pause_after in {stage.stage, str(hop.id_of(stage))}:
+                return
 
 
 def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1, *, extension: int = 0) -> None:
@@ -24,7 +45,7 @@ def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1, *, e
     # the slowest node may have had an extension too
     usual = min(seconds, stage.longest_seconds)
     seconds = usual + allowance(stage.window, usual, seconds - usual + extension)
-    error = _does_not_fit(run, hop, stage, turns * seconds, f"a node needs {seconds:.0f} s ({basis})")
+    error = _does_not_fit(run.world.clock.now(), hop, stage, turns * seconds, f"a node needs {seconds:.0f} s ({basis})")
     if error is not None:
         raise error
 
@@ -43,7 +64,7 @@ async def require_control_plane_window(run: Run, hop: Hop, stage: Stage) -> None
     seconds = sequence.seconds_from(stage) + allowance(
         stage.window, sequence.seconds_from(sequence.stages[0]), extension
     )
-    error = _does_not_fit(run, hop, stage, seconds, f"the control planes need {seconds} s")
+    error = _does_not_fit(run.world.clock.now(), hop, stage, seconds, f"the control planes need {seconds} s")
     if error is not None and not await _has_started(run, hop, sequence):
         raise error
 
@@ -60,8 +81,8 @@ async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
     return any(traces.phase(target) >= Phase.DISRUPTED for target in targets)
 
 
-def _does_not_fit(run: Run, hop: Hop, stage: Stage, seconds: float, needs: str) -> WindowClosedError | None:
-    window, now = stage.window, run.world.clock.now()
+def _does_not_fit(now: datetime, hop: Hop, stage: Stage, seconds: float, needs: str) -> WindowClosedError | None:
+    window = stage.window
     closes = window.closes(now) if window is not None else None
     if window is None or (closes is not None and (closes - now).total_seconds() >= seconds):
         return None

@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.remote.reboots import if_lost
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.events import Note, StepSays
+from kubectl_upgrade.engine.run_state.published_progress import progress_of
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswered
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import ApiError, UpgradeError
@@ -142,7 +143,7 @@ async def named_in_lock(call: StepCall[Step]) -> AsyncIterator[None]:
     async def name(subject: StepId | StageTarget) -> None:
         # ignore errors: the only API server may be unavailable
         with suppress(ApiError):
-            await lock.note_step(run.world.cluster, run.fence, str(subject))
+            await lock.note_step(run.world.cluster, run.fence, str(subject), progress_of(run))
 
     await name(call.id)
     try:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kubectl_upgrade.engine.gates.health_gate import require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
 from kubectl_upgrade.engine.loop.next_stage import NextStage
-from kubectl_upgrade.engine.loop.pauses import is_pause_after, pause_on_request, soak_and_pause
+from kubectl_upgrade.engine.loop.pauses import is_pause_after, next_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.loop.stage import run_stage
 from kubectl_upgrade.engine.loop.step_table import handlings_of
 from kubectl_upgrade.engine.run_state.run import Limits, Run
@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.errors import AccessError, PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import TargetId
@@ -60,10 +61,16 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
     await run_stage(run, hop, stage, targets if is_baseline_stage(stage) or stage.is_best_effort else chosen)
     for after in (one.after_stage for one in handlings if one.after_stage):
         await after(run, hop, stage)
-    if len(chosen) == len(targets):
-        await soak_and_pause(run, hop, stage)
-    if is_pause_after(run, hop, stage, limits.pause_after):
-        await pause_on_request(run, hop, stage)
+    is_requested = is_pause_after(run, hop, stage, limits.pause_after)
+    try:
+        if len(chosen) == len(targets):
+            await soak_and_pause(run, hop, stage)
+        if is_requested:
+            await pause_on_request(run, hop, stage)
+    except StoppedError as pause:
+        if is_requested and not run.stop.reason:  # also if the plan itself pauses here
+            pause.next_pause_after = next_pause_after(run, hop, limits.pause_after)
+        raise
 
 
 def _present(run: Run, hop: Hop, stage: Stage, absent: frozenset[str]) -> list[Target]:
@@ -82,10 +89,12 @@ def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Lim
     _require_none_skipped(run, hop, absent)
     left = _unfinished(run, hop, absent) if limits.only else []
     if left:
-        raise StoppedError(
+        stop = StoppedError(
             f"the chosen workers are done; {len(left)} {'is' if len(left) == 1 else 'are'} left: {some_of(left)}",
             fix="to continue, run apply again without --only, or with other workers",
         )
+        stop.only_is_done = True
+        raise stop
 
 
 def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
@@ -132,7 +141,8 @@ async def _report_joined(run: Run) -> None:
         return  # not worth a failure: the plan is done
     joined = [f"{node.name} ({node.kubelet})" for node in old if node.name not in owned]
     if joined:
-        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; make a new plan for them")
+        later = f"to upgrade them: {plan_command(run.plan.cluster.to)}"
+        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; {later}")
     kept = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in old if node.name in owned]
     if kept:
         run.note(f"warning: these Machines were not replaced, and still run an older kubelet: {some_of(kept)}")

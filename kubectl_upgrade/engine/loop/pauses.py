@@ -7,10 +7,12 @@ from kubectl_upgrade.engine.gates.health_gate import require_health_at_stop
 from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
 from kubectl_upgrade.engine.loop.soak import describe_soak, soak
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
+from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.planfile.plan import Hop, Stage
 
 
@@ -25,6 +27,13 @@ def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
     return pause_after == stage.stage and not any(run.history.begun_in(later) for later in again)
 
 
+def next_pause_after(run: Run, hop: Hop, pause_after: str) -> str:
+    """The value of --pause-after once it is reached in this hop: the same stage of a later hop, if there is one."""
+    following = run.plan.hops[run.plan.hops.index(hop) + 1 :]
+    again = (later.id_of(stage) for later in following for stage in later.stages if stage.stage == pause_after)
+    return str(next(again, ""))
+
+
 async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
     """Soak and pause after a stage, if the plan says so. The next apply ends the pause."""
     if stage.after is None:
@@ -36,6 +45,7 @@ async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:
         return
     soaked = None
     if stage.after.soak_seconds:
+        await publish_progress(run, f"soaking for {duration(stage.after.soak_seconds)} after {subject}")
         soaked = await soak(run, hop, stage, stage.after.soak_seconds)
         await require_canary(run, hop, stage)
     await _record_pause(run, subject, _pause(hop, stage, soaked) if stage.after.pause else None)

@@ -41,7 +41,7 @@ async def soak(run: Run, hop: Hop, stage: Stage, seconds: int) -> journal_event.
     if not nodes:
         return None
     pods |= await _application_pods(run, nodes)
-    soaked = journal_event.Soaked(str(hop.id_of(stage)), nodes=nodes, pods=len(pods))
+    soaked = journal_event.Soaked(str(hop.id_of(stage)), nodes=nodes, pods=len(pods), seconds=seconds)
     await history.record(soaked)
     run.note(f"{stage.stage}: {describe_soak(soaked)}")
     return soaked

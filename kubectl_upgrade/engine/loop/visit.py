@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.resume.evidence import read_phase
 from kubectl_upgrade.engine.resume.past_actions import PROOFS, PastActions
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.published_progress import progress_of
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -140,7 +141,7 @@ async def _confirm_lock(run: Run, stage_target: StageTarget, *, name_in_lock: bo
     """If the lock was lost, remove the fence that was just set on a worker."""
     try:
         if name_in_lock:
-            await run.api(lambda: lock.note_step(run.world.cluster, run.fence, str(stage_target)))
+            await run.api(lambda: lock.note_step(run.world.cluster, run.fence, str(stage_target), progress_of(run)))
         else:
             await run.api(lambda: lock.require(run.world.cluster, run.fence))
     except LockedError:

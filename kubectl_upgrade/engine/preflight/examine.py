@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
+from kubectl_upgrade.checks.base import Finding
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.recorded_progress import (
     awaiting_turn,
@@ -22,12 +23,12 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.errors import AccessError, PlanError, PreflightError
+from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import PoolNode
 from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -35,7 +36,7 @@ from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.targets import Managed
+from kubectl_upgrade.steps.targets import Managed, WholeCluster
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
@@ -89,7 +90,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
 
     Raises PlanError if the plan is stale or a waiver has expired, AccessError if a control plane cannot be compared,
     and PreflightError if a check finds a blocker. Once the run has changed nodes, problems on workers no longer stop
-    it: it skips those workers or waits for them.
+    it: it skips those workers or waits for them. Raises AlreadyDoneError if a new run would have nothing to do.
     """
     comparison = await compare(world, plan, history, run=run)
     facts, drifts = comparison.facts, comparison.drifts
@@ -99,13 +100,14 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     _require_no_drift(plan, comparison)
     waived = frozenset(waiver.check for waiver in plan.waivers)
     if not comparison.run:
+        _require_work_left(plan, comparison)
         _require_plan_without_blockers(plan, waived)
         if plan.managed and plan.hops:
             facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
     check_results = run_checks(facts, context_of_plan(plan, facts, comparison.run), waived)
     blocking = _blocking(check_results, facts, comparison.half_done)
     if blocking:
-        message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(blocking)}"
+        message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(_each_once(blocking))}"
         raise PreflightError(message, fix="fix the problems listed above")
     # the remaining blockers only warn: the run's own waits check them
     results = tuple(replace(one, result="warn") if one.result == "blocker" else one for one in check_results)
@@ -214,6 +216,21 @@ def _require_no_drift(plan: Plan, comparison: Comparison) -> None:
     )
 
 
+def _require_work_left(plan: Plan, comparison: Comparison) -> None:
+    """Raise AlreadyDoneError if the plan changes only workers, and all of them have reached its target since."""
+    changing = (one.target for one in stage_targets(plan) if one.stage.changes_targets)
+    names = {target.name for target in changing if not isinstance(target, WholeCluster)}
+    skipped = {one.name for one in comparison.drifts.skipped}
+    if names and names <= skipped and _are_at_target(plan, comparison.facts, names):
+        raise AlreadyDoneError(f"the workers of this plan are already at {plan.cluster.to}; nothing was changed")
+
+
+def _are_at_target(plan: Plan, facts: Facts, names: set[str]) -> bool:
+    """Whether these nodes have only binaries of the plan's target. That says nothing about a maintenance."""
+    at_target = {node.name for node in facts.linux if {node.kubelet, *facts.programs(node)} == {plan.cluster.to}}
+    return not plan.is_maintenance and names <= at_target
+
+
 async def _probe_changed_workers(world: World, plan: Plan, facts: Facts, changed: frozenset[str]) -> Facts:
     """Also probe the workers that this run may have finished: those whose kubelet has changed, or all of them in a
     maintenance, which changes no version.
@@ -300,6 +317,16 @@ def _skippable(plan: Plan) -> Iterator[PoolNode | Managed]:
     """Targets that are skipped if they are gone."""
     yield from (worker for pool in plan.pools for worker in pool.nodes)
     yield from map(Managed.of, plan.managed)
+
+
+def _each_once(blocking: Sequence[CheckResult]) -> list[CheckResult]:
+    """Merge blockers that differ only in their node."""
+    nodes: dict[tuple[str, Finding], list[str]] = {}
+    for one in blocking:
+        if one.finding:
+            same = nodes.setdefault((one.check, replace(one.finding, node=None)), [])
+            same += filter(None, [one.finding.node])
+    return [CheckResult(check, "blocker", replace(found, node=some_of(on))) for (check, found), on in nodes.items()]
 
 
 def _indented(lines: Sequence[object]) -> str:

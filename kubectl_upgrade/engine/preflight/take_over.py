@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import TYPED_RUN_ID
@@ -109,8 +110,9 @@ def require_plan_of_lock(held: lock.Holder, plan: Plan) -> None:
         raise lock.another_plan(held.run, held.plan, digest(plan))
 
 
-def require_plan_of_journal(history: History, plan: Plan) -> None:
+def require_plan_of_journal(history: History, plan: Plan, typed: ApplyCommand | None = None) -> None:
     """PlanError unless the run started with this plan. If its journal is lost, the digest stored beside it decides."""
     begun_with = history.digest or history.journal.digest
     if begun_with != digest(plan):
-        raise lock.another_plan(history.journal.run, begun_with, digest(plan), recorded=bool(history.plan))
+        recorded = history.last_apply.command.with_choices_of(typed) if history.plan else None
+        raise lock.another_plan(history.journal.run, begun_with, digest(plan), recorded=recorded)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from sys import intern
 
+from kubectl_upgrade.engine.run_state.last_apply import LastApply, short_reason
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model import journal_event
@@ -68,6 +69,7 @@ class JournalState:
     """ids of the trials whose differences the journal has"""
     failures: dict[str, datetime] = field(default_factory=dict)
     """the error with which an earlier apply has failed → when"""
+    last_apply: LastApply = field(default_factory=LastApply)
     baseline: str = ""
     """the health baseline, as baseline_store.py encodes it"""
     health: journal_event.Health | None = None
@@ -170,8 +172,9 @@ class JournalState:
                 if not self._applies:
                     self.estimate = event.estimate
                 self._applies += 1
-            case journal_event.ApplyEnds(subject="failed"):
-                self.failures[event.message] = at
+                self.last_apply = LastApply.decode(event.last_apply or "") or LastApply(command=self.last_apply.command)
+            case journal_event.ApplyEnds():
+                self._take_stop(event, at)
             case journal_event.TakesOver():
                 # each apply of a campaign raises the epoch by one, also on the same machine
                 self.shared |= self._applies <= 1 or int(event.subject) > self.epoch + 1
@@ -182,6 +185,16 @@ class JournalState:
                 self.adopted.add(event.subject)
             case journal_event.Prepared():
                 self.visited.add(event.subject)
+
+    def _take_stop(self, event: journal_event.ApplyEnds, at: datetime) -> None:
+        if event.subject == "failed":
+            self.failures[event.message] = at
+        self.last_apply = LastApply.decode(event.last_apply or "") or LastApply(
+            state="failed" if event.subject == "failed" else "paused",
+            ended=at.isoformat(timespec="seconds"),
+            reason=short_reason(event.message),
+            command=self.last_apply.command,
+        )
 
     def _take_of_run(self, event: journal_event.JournalEvent) -> None:
         """An event about the run as a whole."""
@@ -241,13 +254,17 @@ class JournalState:
         done = map(TargetId.parse, self.targets_done - self.left)
         return frozenset(one.target for one in done if one.stage_id not in harmless)
 
+    def count_done(self, targets: frozenset[str]) -> int:
+        """How many of these `hop/stage/target` are done, without workers that have left the cluster."""
+        return len((targets & self.targets_done) - self.left)
+
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
-        """Names of nodes that the run has started to change, in this hop or in any. Harmless stages do not
-        count. Adopted nodes always count, because their stage is unknown.
+        """Names of nodes that the run has started to change, in this hop or in any. Stages that are harmless
+        or only wait do not count. Adopted nodes always count, because their stage is unknown.
         """
-        harmless = harmless_stages(plan)
+        unchanging = {one.id_of(stage) for one in plan.hops for stage in one.stages if not stage.changes_targets}
         begun = map(TargetId.parse, self.targets_begun) if hop is None else self.begun_in(hop)
-        return frozenset(one.target for one in begun if one.stage_id not in harmless) | self.adopted
+        return frozenset(one.target for one in begun if one.stage_id not in unchanging) | self.adopted
 
     def begun_in(self, hop: Hop) -> frozenset[TargetId]:
         """The hop's targets that were started."""

@@ -5,10 +5,14 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
+import msgspec
+
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
+from kubectl_upgrade.engine.run_state.last_apply import LastApply
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
@@ -19,12 +23,33 @@ _Annotate: TypeAlias = Callable[["Holder"], Mapping[str, str]]
 _RUN, _EPOCH, _PLAN = "upgrade-cp/run", "upgrade-cp/epoch", "upgrade-cp/plan"
 _NONCE, _SINCE, _STEP = "upgrade-cp/nonce-sha256", "upgrade-cp/since", "upgrade-cp/step"
 _PAUSED, _ENDING, _CAMPAIGN = "upgrade-cp/paused", "upgrade-cp/ending", "upgrade-cp/campaign"
+_LAST_APPLY, _PROGRESS = "upgrade-cp/last-apply", "upgrade-cp/progress"
 _OWNER_DIGITS = 16
 _RUN_ID = re.compile(r"[0-9a-f]{32}")
 _NUMBER = re.compile(r"[0-9]{1,9}")
 _UNKNOWN = "unknown"
 # conflicts are rare: several targets write at the same moment, or the run is taken over
 _TRIES = 20
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """How many of the nodes that a run changes are done."""
+
+    done: int
+    planned: int
+    activity: str = ""
+    """what the run is doing, unless it is working on a target"""
+
+    def encode(self) -> str:
+        return msgspec.json.encode(self).decode()
+
+    @staticmethod
+    def decode(text: str) -> Progress | None:
+        try:
+            return msgspec.json.decode(text, type=Progress)
+        except msgspec.DecodeError:
+            return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +73,17 @@ class Holder:
     ending: str
     """how the run is ending: `done` or `aborted`; else empty"""
     campaign: CampaignState | None = None
+    last_apply: LastApply | None = None
+    """earlier releases recorded neither this nor `progress`"""
+    progress: Progress | None = None
+
+    def command_to_continue(self, own: ApplyCommand | None) -> ApplyCommand:
+        """`own`: the command in this machine's journal, if this machine can resume the run."""
+        command = own or (self.last_apply or LastApply()).command
+        if self.campaign is None or self.campaign.state == "manual":
+            return replace(command, campaign="", take_over="" if own else self.run[:8])
+        approve = (self.campaign.approval,) if self.campaign.needs_approval else ()
+        return replace(command, campaign=self.campaign.name, approve=approve)
 
     def __str__(self) -> str:
         at = f", at {self.step}" if self.step else ""
@@ -67,6 +103,8 @@ class Claim:
     campaign: Campaign | None = None
     aborting: bool = False
     """an abort may still be refused, so it leaves the campaign's state to `note_ending`"""
+    last_apply: LastApply | None = None
+    """None for an abort"""
 
     @property
     def annotations(self) -> dict[str, str]:
@@ -77,6 +115,7 @@ class Claim:
             _PLAN: self.plan,
             _NONCE: hash_nonce(self.nonce),
             _SINCE: self.since,
+            **_last_apply_annotation(self.last_apply),
         }
 
     def campaign_annotation(self, found: CampaignState | None) -> dict[str, str]:
@@ -101,6 +140,10 @@ class Claim:
         return (found.run, found.epoch, found.nonce_hash) == mine
 
 
+def _last_apply_annotation(last_apply: LastApply | None) -> dict[str, str]:
+    return {_LAST_APPLY: last_apply.for_lock().encode()} if last_apply else {}
+
+
 def hash_nonce(nonce: str) -> str:
     """The nonce's SHA-256. Only this hash is published."""
     return hashlib.sha256(nonce.encode()).hexdigest()
@@ -120,11 +163,15 @@ def locked_error(found: Holder) -> LockedError:
     )
 
 
-def another_plan(run: str, begun_with: str, this: str, *, recorded: bool = False) -> PlanError:
-    """The error for resuming a run with a plan that is not its own. `recorded`: this machine has the run's plan."""
+def another_plan(run: str, begun_with: str, this: str, *, recorded: ApplyCommand | None = None) -> PlanError:
+    """The error for resuming a run with a plan that is not its own.
+
+    `recorded`: the command that continues the run, if this machine has its plan.
+    """
     otherwise = "end the run with `kubectl upgrade-cp abort` and create a new plan"
     if recorded:
-        fix = f"to continue the run, apply its recorded plan:{commands_to_continue(run)}\n      or {otherwise}"
+        fix = f"to continue the run, apply its recorded plan:{commands_to_continue(run, recorded)}"
+        fix += f"\n      or {otherwise}"
     else:
         fix = f"pass the original plan ({where_the_plan_is(run)}), or {otherwise}"
     return PlanError(
@@ -164,9 +211,7 @@ async def take(cluster: Cluster, claim: Claim, *, create: bool) -> Holder:
             if claim.campaign and found.campaign and found.campaign.name != claim.campaign.name:
                 raise locked_error(found)
             if claim.holds(found):
-                if claim.campaign or claim.aborting or found.campaign is None or found.campaign.state == "manual":
-                    return found
-                return await _patch(cluster, found, claim.campaign_annotation(found.campaign))
+                return await _resume(cluster, claim, found)
             if found.run != claim.fence.run or found.epoch >= claim.fence.epoch:
                 raise locked_error(found)
             annotations = claim.annotations | claim.campaign_annotation(found.campaign)
@@ -174,6 +219,16 @@ async def take(cluster: Cluster, claim: Claim, *, create: bool) -> Holder:
         except ConflictError:
             continue  # somebody else has changed the lock: read it again
     raise LockedError("the lock Lease kube-system/upgrade-cp keeps changing", fix="run apply again", resumable=True)
+
+
+async def _resume(cluster: Cluster, claim: Claim, found: Holder) -> Holder:
+    """Update a lock that this claim already holds."""
+    annotations: dict[str, str] = {}
+    if claim.last_apply and claim.last_apply.for_lock() != found.last_apply:
+        annotations |= _last_apply_annotation(claim.last_apply)
+    if not claim.campaign and found.campaign and found.campaign.state != "manual":
+        annotations |= claim.campaign_annotation(found.campaign)
+    return await _patch(cluster, found, annotations) if annotations else found
 
 
 async def require(cluster: Cluster, fence: Fence) -> Holder:
@@ -194,9 +249,14 @@ def _require_holder(found: Holder, fence: Fence) -> None:
         raise LockedError(f"the lock was taken over by {found}", fix="let that client finish the run")
 
 
-async def note_step(cluster: Cluster, fence: Fence, step: str) -> None:
+async def note_step(cluster: Cluster, fence: Fence, step: str, progress: Progress) -> None:
     """Write into the lock what the run is doing, for other operators to read."""
-    await _note(cluster, fence, lambda _: {_STEP: step})
+    await _note(cluster, fence, lambda _: {_STEP: step, _PROGRESS: progress.encode()})
+
+
+async def note_progress(cluster: Cluster, fence: Fence, progress: Progress, ended: LastApply | None) -> None:
+    """The same between two targets, or when `apply` has `ended`."""
+    await _note(cluster, fence, lambda _: {_PROGRESS: progress.encode(), **_last_apply_annotation(ended)})
 
 
 async def note_pause(cluster: Cluster, fence: Fence, subject: str, campaign: CampaignState | None = None) -> None:
@@ -263,6 +323,7 @@ def _parse_holder(lease: Json) -> Holder:
     metadata = lease["metadata"]
     annotations = metadata.get("annotations") or {}
     run, epoch = annotations.get(_RUN, ""), annotations.get(_EPOCH, "0")
+    last_apply = LastApply.decode(annotations.get(_LAST_APPLY, ""))
     return Holder(
         uid=metadata["uid"],
         version=metadata["resourceVersion"],
@@ -278,4 +339,6 @@ def _parse_holder(lease: Json) -> Holder:
         paused=tuple(word for word in annotations.get(_PAUSED, "").split(",") if word),
         ending=annotations.get(_ENDING, ""),
         campaign=CampaignState.decode(annotations.get(_CAMPAIGN, "")),
+        last_apply=last_apply.for_lock() if last_apply else None,
+        progress=Progress.decode(annotations.get(_PROGRESS, "")),
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import partial
 from typing import Any, TypeVar, cast
 
@@ -12,10 +13,12 @@ from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignSt
 from kubectl_upgrade.engine.run_state.events import Estimate, Note, StepSays, StepWaits, Watch
 from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.last_apply import LastApply
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.errors import LockedError, StoppedError
+from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
@@ -79,6 +82,31 @@ class ApplyOptions:
     """the version and commit of this tool, as recorded in the journal"""
     estimate: Estimate | None = None
     """reported and recorded when the apply begins"""
+    command: ApplyCommand | None = None
+    """the arguments of this `apply`, which are only recorded for advice; None for an abort"""
+
+    def begin_event(self) -> journal_event.ApplyBegins:
+        """The journal's first entry for this client."""
+        return journal_event.ApplyBegins(
+            self.who,
+            tool=self.tool,
+            estimate=self.estimate.seconds if self.estimate else None,
+            last_apply=LastApply(command=self.command.for_later()).encode() if self.command else None,
+        )
+
+    def note_run_acquired(self) -> None:
+        """From now on, this machine can resume the run without a takeover."""
+        if self.command:
+            self.command.note_run_acquired()
+
+    def end_event(self, error: UpgradeError, now: datetime) -> journal_event.ApplyEnds:
+        """The journal's last entry for a client that exits with this error."""
+        return journal_event.ApplyEnds(
+            "stopped" if isinstance(error, StoppedError) else "failed",
+            message=str(error),
+            fix=error.fix,
+            last_apply=LastApply.ended_by(error, self.command or ApplyCommand(), now).encode(),
+        )
 
 
 @dataclass(slots=True, kw_only=True)
@@ -205,8 +233,7 @@ async def open_run(world: World, plan: Plan, journal: Journal, apply_options: Ap
     history = await History.load(journal, world.clock)
     if journal.damaged:
         apply_options.watch(Note(f"the journal was damaged; the unreadable part was saved in {journal.damaged}"))
-    estimate = apply_options.estimate.seconds if apply_options.estimate else None
-    await history.record(journal_event.ApplyBegins(apply_options.who, tool=apply_options.tool, estimate=estimate))
+    await history.record(apply_options.begin_event())
     if apply_options.estimate:
         apply_options.watch(apply_options.estimate)
     if not history.digest:
@@ -246,6 +273,7 @@ async def take_lock(
         since=since,
         campaign=campaign,
         aborting=aborting,
+        last_apply=None if aborting else run.history.last_apply,
     )
     try:
         held = await run.api(lambda: lock.take(run.world.cluster, wanted, create=create))

@@ -14,10 +14,15 @@ from kubectl_upgrade.planfile.plan import Plan
 
 
 def names_are_unique(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """Each node, each pool and each etcd member has one entry."""
+    """Each node, each pool and each etcd member has one entry. No node is both planned and excluded."""
     nodes = list(_nodes(resolved.plan))
     for field in ("name", "uid"):
         yield from _unique([((*where, field), getattr(node, field)) for where, node in nodes])
+    planned = {node.name for _, node in nodes}
+    for index, name in enumerate(resolved.plan.excluded_workers):
+        if name in planned:
+            message = f"{name} is listed as excluded, but it is a node of the plan"
+            yield Problem(("excludedWorkers", index), message, f"to leave it out, plan again with --exclude {name}")
     pools = enumerate(resolved.plan.pools)
     yield from _unique([(("pools", index, "name"), pool.name) for index, pool in pools])
     if resolved.plan.cluster_configuration.etcd == "stacked":

@@ -1,0 +1,37 @@
+"""The warnings of a review and the fields of plans and policies, for `explain`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubectl_upgrade.cli.policy.schema import schema as policy_schema
+from kubectl_upgrade.planfile.schema import schema as plan_schema
+from kubectl_upgrade.report.plan_warnings.base import REFUSED
+from kubectl_upgrade.report.plan_warnings.meanings import MEANINGS
+from kubectl_upgrade.steps import STEPS
+
+
+class Term(NamedTuple):
+    """One meaning of a name."""
+
+    name: str
+    kind: str
+    what: str
+
+
+def terms() -> Iterator[Term]:
+    """All warnings and fields. A field without a description refers to the reference."""
+    for name, meaning in MEANINGS.items():
+        kind = name.partition("/")[0]
+        allow = "It cannot be allowed." if kind in REFUSED else f"`validate --strict --allow {name}` accepts it."
+        yield Term(kind, "warning", f"{meaning} {allow}")
+    steps = {step.__name__: name for name, step in STEPS.items()}
+    for file, schema, page in (("plan", plan_schema(), "plan-reference"), ("policy", policy_schema(), "policy-file")):
+        for owner, definition in schema["$defs"].items():
+            if owner in steps:
+                kind, otherwise = f"field of the step {steps[owner]}", f"see `explain {steps[owner]}`"
+            else:
+                kind, otherwise = f"field of {owner} in a {file}", f"see docs/reference/{page}.md"
+            for name, field in definition.get("properties", {}).items():
+                yield Term(name, kind, field.get("description", otherwise))

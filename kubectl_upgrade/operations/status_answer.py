@@ -1,0 +1,133 @@
+"""The first lines of `status`: the run's state, the reason for it, how many nodes are done, and what to type."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from shlex import quote
+from typing import Literal, TypeAlias
+
+from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.engine.run_state.last_apply import LastApply
+from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.model.errors import ApiError, PlanError
+from kubectl_upgrade.model.names import PLAN_REPAIR, PROBE_PATH, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.planfile.read import load_unchecked
+from kubectl_upgrade.planfile.targets import last_changes
+from kubectl_upgrade.world import World
+
+State: TypeAlias = Literal["none", "running", "paused", "waiting", "failed", "unknown"]
+
+# `apply` renews the Lease of its availability probe every second; this allows for slow writes and for clock skew
+_ALIVE_SECONDS = 30
+_WHEN = {
+    "running": "if apply is no longer running, ",
+    "unknown": "if apply is no longer running, ",
+    "waiting": "when the window is open, ",
+    "failed": "once the cause is fixed, ",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Answer:
+    """docs/reference/output.md describes the fields."""
+
+    state: State
+    reason: str = ""
+    since: str = ""
+    nodes_done: int | None = None
+    nodes_planned: int | None = None
+    advice: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Evidence:
+    """What `status` has found of a run."""
+
+    run: str
+    api_answers: bool
+    held: lock.Holder | None
+    journal: JournalState | None
+    """set if this machine can resume the run"""
+    file: str
+    """the run's plan file, if the operator has named it"""
+
+
+async def answer_of(world: World, found: Evidence) -> Answer:
+    """Interpret the evidence. A state that it does not prove is `unknown`."""
+    if not found.run:
+        if found.api_answers:
+            return Answer(state="none", advice=("to start a run: kubectl upgrade-cp plan",))
+        reason = "the lock cannot be read without the API, and no node that answers is held by a run"
+        return Answer(state="unknown", reason=reason, advice=(f"if the API stays unavailable: {PLAN_REPAIR}",))
+    last, progress = _last_apply(found), _progress(found)
+    answer = Answer(state=last.state, reason=last.reason, since=last.ended)
+    if last.state == "running":
+        answer = await _without_stop(world, found)
+    if progress:
+        answer = replace(answer, nodes_done=progress.done, nodes_planned=progress.planned)
+    return replace(answer, advice=_advice(found, answer.state, resumable=last.resumable))
+
+
+def _last_apply(found: Evidence) -> LastApply:
+    """The journal also has a stop that could not be written to the lock."""
+    held = found.held
+    if held and held.last_apply and held.last_apply.state != "running":
+        return held.last_apply
+    campaign = held.campaign if held else None
+    if campaign and campaign.state != "manual" and campaign.at:
+        return LastApply(state=campaign.state, reason=campaign.message)
+    return found.journal.last_apply if found.journal else LastApply()
+
+
+async def _without_stop(world: World, found: Evidence) -> Answer:
+    """A client that is killed records nothing, so only a recent write proves that it is running."""
+    held = found.held
+    if held is None:
+        why = "the run holds nodes, but no lock" if found.api_answers else "the lock cannot be read without the API"
+        return Answer(state="unknown", reason=f"apply may be running or may have stopped: {why}")
+    seen = await _last_seen(world)
+    if seen and abs((world.clock.now() - seen).total_seconds()) <= _ALIVE_SECONDS:
+        activity = held.progress.activity if held.progress else ""
+        return Answer(state="running", reason=activity or f"working on {held.step or 'its first step'}")
+    if seen:
+        silence = f"apply has recorded no stop, but was last seen at {seen.isoformat(timespec='seconds')}"
+        return Answer(state="unknown", reason=f"{silence}, so it may have been interrupted")
+    return Answer(state="unknown", reason="apply has recorded no stop, so it is either running or was interrupted")
+
+
+async def _last_seen(world: World) -> datetime | None:
+    """None if the plan has no availability probe, or its Lease cannot be read."""
+    with suppress(ApiError, KeyError, TypeError, ValueError):
+        return datetime.fromisoformat((await world.cluster.get(PROBE_PATH))["spec"]["renewTime"])
+    return None
+
+
+def _progress(found: Evidence) -> lock.Progress | None:
+    if found.held and found.held.progress:
+        return found.held.progress
+    if found.journal and found.journal.plan and not found.run.endswith(REPAIR_RUN_SUFFIX):
+        with suppress(PlanError):  # a later release may have written it
+            targets = last_changes(load_unchecked(found.journal.plan.encode(), "the run's plan"))
+            return lock.Progress(found.journal.count_done(targets), len(targets))
+    return None
+
+
+def _advice(found: Evidence, state: State, *, resumable: bool) -> tuple[str, ...]:
+    own = found.journal.last_apply.command if found.journal else None
+    command = found.held.command_to_continue(own) if found.held else own or ApplyCommand(take_over=found.run[:8])
+    command = replace(command, file=found.file or command.file)
+    end = "to end the run: kubectl upgrade-cp abort"
+    if own is None:
+        end += f" --run {found.run[:8]} {quote(command.file)}"
+    if not resumable:
+        return (end,)
+    how = "its operator can continue; to take it over instead" if command.take_over else "to continue"
+    resume = f"{_WHEN.get(state, '')}{how}: {command}"
+    if state == "running":
+        return "to follow it: kubectl upgrade-cp status --watch", resume
+    if own is None and not (found.held and found.held.last_apply):
+        return resume, "its flags, such as --only and --backup-to, are not known here, so add them", end
+    return resume, end

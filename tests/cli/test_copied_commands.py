@@ -1,0 +1,165 @@
+"""A command that is copied from a message does what the operator has asked for."""
+
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from kubectl_upgrade.cli.app import command
+from kubectl_upgrade.cli.new_plan_advice import with_plan_command
+from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.planfile.plan import digest
+from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.api_paths import BUDGETS
+from kubectl_upgrade.simulation.faults import Fault
+from tests.cli.operator_shell import TO, copied, plan, run, simulated_cluster, upgraded
+from tests.support import harm
+
+PLANS = Path(__file__).parents[2] / "plans"
+APPLY = ("apply", "p.yaml", "--yes")
+# a single plan refuses the first two, and the others change neither the cluster that is contacted nor the run
+NOT_REPEATED = {"parallel", "max_failures", "level", "namespace", "cache_dir", "disable_compression"}
+VALUES = {
+    "take_over": "0badcafe",
+    "campaign_name": "jan",
+    "approve": "canary@0badcafe",
+    "pause_after": "workers",
+    "only": "w1",
+    "ignore_workload": "auth/token",
+    "progress": "plain",
+    "ssh_become": "doas",
+    "ssh_bundle": "installed",
+    "token": "TOKEN",
+    "server": "https://rancher.example.org/k8s/clusters/c-m-4x7kq9zt",
+    "binaries_url": "https://nexus.example.org/repository/k8sbinaries-proxy/{version}",
+}
+
+
+@pytest.fixture
+def model(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch) as cluster:
+        yield cluster
+
+
+def forbid_evictions(model):
+    return model.store.add(BUDGETS, objects.budget("web", "shop", labels={"k8s-app": "web"}, max_unavailable=0))
+
+
+def test_every_flag_of_apply_is_repeated_if_nothing_has_happened(model):
+    """For a new flag, add a field to ApplyCommand, or its name to NOT_REPEATED."""
+    shutil.copy(PLANS / "single-control-plane.yaml", "my plan.yaml")
+    values = VALUES | {"pinned": digest(load_plan(Path("my plan.yaml")))}
+    apply, typed = command("apply"), ["my plan.yaml"]
+    for flag in (one for one in apply.params if one.name not in {"file", *NOT_REPEATED}):
+        typed += [flag.opts[0]] if flag.is_flag else [flag.opts[0], values.get(flag.name, f"my {flag.name}")]
+    model.faults.add(Fault(kind="ssh-cut", call="nodes.probe", seconds=9999))
+    printed = copied(run("apply", *typed, code=6))[1:]
+    assert apply.make_context("apply", printed).params == apply.make_context("apply", typed).params
+
+
+def test_after_a_failed_download_the_limits_and_the_backup_remain(model):
+    reviewed = re.search(r"sha256:\w+", plan())[0]
+    model.faults.add(Fault(kind="action-fails", node="cp1", action="pull-images"))
+    failed = run(*APPLY, "--only", "w1", "--backup-to", "copies", "--digest", reviewed, code=5)
+    stopped = run(*copied(failed), code=8)
+    assert upgraded(model) == {"cp1", "w1"}
+    assert any(path.is_file() for path in Path("copies").rglob("*"))
+    assert copied(stopped) == ["apply", "p.yaml", "--digest", reviewed, "--backup-to", "copies", "--yes"]
+
+
+@pytest.mark.slow
+def test_after_kubeadm_has_failed_the_run_still_pauses(model):
+    plan()
+    model.faults.add(Fault(kind="kubeadm-killed", action="kubeadm-apply"))
+    paused = run(*copied(run(*APPLY, "--pause-after", "add-ons", code=5)), code=8)
+    assert upgraded(model) == {"cp1"}
+    assert copied(paused) == list(APPLY)
+
+
+@pytest.mark.slow
+def test_a_takeover_is_repeated_until_it_is_complete(model, tmp_path, monkeypatch):
+    plan()
+    run(*APPLY, "--pause-after", "prepare", code=8)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "colleague"))
+    budget = forbid_evictions(model)
+    blocked = run(*APPLY, "--take-over", model.nodes["cp1"].fence.run[:8], "--only", "w2", code=4)
+    harm.delete(model, BUDGETS, budget)
+    model.faults.add(Fault(kind="action-fails", node="w2", action="replace-kubelet"))
+    failed = run(*copied(blocked), code=5)
+    assert "--take-over" not in copied(failed)
+    run(*copied(failed), code=8)
+    assert upgraded(model) == {"cp1", "w2"}
+
+
+@pytest.mark.slow
+def test_a_campaign_gets_only_the_approval_that_it_needs(model):
+    plan("--canary", "1", "--pause-after-canary")
+    paused = run(*APPLY, "--campaign", "jan", code=8)
+    model.faults.add(Fault(kind="action-fails", node="w2", action="replace-kubelet"))
+    failed = run(*copied(paused), code=5)
+    assert [word.partition("@")[0] for word in copied(failed) if "@" in word] == ["workers"]
+    run(*copied(failed))
+    assert upgraded(model) == {"cp1", "w1", "w2"}
+
+
+@pytest.mark.slow
+def test_after_a_blocked_drain_the_other_worker_still_waits(model):
+    plan("--drain-timeout", "1m")
+    run(*APPLY, "--pause-after", "add-ons", code=8)
+    budget = forbid_evictions(model)
+    failed = run(*APPLY, "--only", "w1", code=5)
+    harm.delete(model, BUDGETS, budget)
+    run(*copied(failed), code=8)
+    assert upgraded(model) == {"cp1", "w1"}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("model")
+def test_a_requested_pause_is_also_reached_if_the_plan_pauses_there():
+    plan("--canary", "1", "--pause-after-canary")
+    assert copied(run(*APPLY, "--pause-after", "canary", code=8)) == list(APPLY)
+
+
+@pytest.mark.slow
+def test_a_requested_pause_moves_to_the_next_hop(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.35.4"):
+        plan()
+        assert f"{TO}/prepare" in copied(run(*APPLY, "--pause-after", "prepare", code=8))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("content", ["", (PLANS / "single-control-plane.yaml").read_text()], ids=["empty", "another"])
+def test_the_command_for_a_recorded_plan_keeps_the_limits(model, content):
+    plan()
+    model.faults.add(Fault(kind="action-fails", node="cp1", action="pull-images"))
+    run(*APPLY, "--only", "w1", code=5)
+    Path("p.yaml").write_text(content)
+    assert copied(run(*APPLY, "--pause-after", "backup", code=3))[2:] == ["--pause-after", "backup", "--only", "w1"]
+
+
+@pytest.mark.slow
+def test_the_plan_for_an_excluded_worker_keeps_the_version(model):
+    planned = plan("--exclude", "w2", to="v1.36.8")
+    run(*copied(planned, "prepare"))
+    applied = run(*APPLY)
+    stale = run(*APPLY, code=3)
+    assert copied(planned, "plan") == copied(applied, "plan") == copied(stale, "plan")
+    run(*copied(run(*copied(planned, "plan"), "--no-availability-probe")), "--yes")
+    assert {str(node.kubelet.version) for node in model.nodes.values()} == {"v1.36.8"}
+
+
+@pytest.mark.parametrize(
+    ("example", "ending"),
+    [("two-minors", f"--to {TO} -o new.yaml"), ("rollback", "rollback -o new.yaml"), ("patch-night", "header")],
+)
+def test_the_advice_of_a_script_gets_the_command_for_its_kind_of_plan(example, ending):
+    loaded = load_plan(PLANS / f"{example}.yaml")
+    assert with_plan_command(loaded, StepError("-> abort and plan again", "see above")).endswith(ending)
+    assert with_plan_command(loaded, StepError("locked", "apply its plan again")) == "apply its plan again"
+
+
+def test_a_markdown_review_names_the_plan_with_its_directory(monkeypatch):
+    monkeypatch.chdir(PLANS.parent)
+    assert copied(run("show", "plans/rollback.yaml", "-o", "markdown"))[1] == "plans/rollback.yaml"
