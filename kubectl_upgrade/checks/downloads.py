@@ -27,7 +27,11 @@ _UNKNOWN_FIX = (
 )
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("kubeadm_config", "nodes"), on_nodes=("host", "packages", "offers"))
+@Check(
+    levels=(Level.BLOCKER, Level.WARN),
+    reads=("add_ons", "kubeadm_config", "nodes"),
+    on_nodes=("host", "packages", "offers"),
+)
 def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node's repository has the packages of the target version, signed by a key that the node trusts.
 
@@ -73,7 +77,10 @@ def _later_patches(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if newest > version:
             flag = "--to" if version == context.target else "--via"
             message = f"{newest} is available, and may fix regressions and vulnerabilities of {version}"
-            yield Finding(Level.WARN, message, fix=f"unless you need exactly {version}, plan with {flag} {newest}")
+            condition = f"unless you need exactly {version}"
+            if facts.from_kubespray and version == context.target:
+                condition = "if your kubespray has its checksums"
+            yield Finding(Level.WARN, message, fix=f"{condition}, plan with {flag} {newest}")
 
 
 def _installed(packages: Packages, version: Version) -> bool:
@@ -165,10 +172,10 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every control plane can pull the images of the target version.
 
     kubeadm starts by pulling images, so an upgrade fails at that point if an air-gapped registry lacks one of them.
-    This check requests the image manifests from each control plane, using the registries that its containerd is
-    configured with, and pulls nothing. In containerd's hosts.toml it supports mirrors, `server` and `override_path`. If
-    `ca` or `skip_verify` is set there, it does not verify the registry's certificate. The tags of etcd, CoreDNS and
-    pause are only known for the kubeadm releases that this tool has rules for.
+    This check requests the image manifests from each control plane, using the mirrors that its container runtime is
+    configured with, and pulls nothing. It reads containerd's hosts.toml, including `server` and `override_path`, or
+    CRI-O's registries.conf. It does not verify the certificate of a registry that is marked as insecure or has a CA of
+    its own. The tags of etcd, CoreDNS and pause are only known for the kubeadm releases that this tool has rules for.
     """
     # `apply` does not read this fact, because it pulls the images before it changes anything
     asked = [(node.name, host.images) for node, host in answering_nodes(facts) if host.images != NOT_ASKED]

@@ -162,7 +162,7 @@ def _how_to_provide(config: KubeadmConfig, unavailable: UnavailableImage) -> str
     """Pinning the tag would not help, because kubeadm could not pull it either."""
     image, official = f"{etcd_repository(config)}:{unavailable.tag}", f"{OFFICIAL_REGISTRY}/etcd:{unavailable.tag}"
     if unavailable.state != "absent":
-        how = f"pull {image} on every control plane yourself, with a login if the registry requires one"
+        how = f"run `crictl pull {image}` on every control plane, with --username if the registry requires a login"
     elif image == official:
         how = f"copy {official} to the mirror that the container runtime uses"
     else:

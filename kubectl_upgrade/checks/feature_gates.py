@@ -20,7 +20,7 @@ from kubectl_upgrade.rules.rule_types import OWN_GATES, RemovedGate
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
-    reads=("kubeadm_config", "nodes", "static_pods", "configured", "kubelet_config_changed"),
+    reads=("kubeadm_config", "nodes", "static_pods", "configured", "kubelet_config_changed", "kubelet_config_uploaded"),
     on_nodes=("flags", "kubelet_settings"),
     only_upgrades=True,
 )

@@ -113,7 +113,7 @@ def _unconverted(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 @Check(
     levels=(Level.INFO,),
-    reads=("kubelet_config_changed", "machines", "nodes"),
+    reads=("kubeadm_config", "kubelet_config_changed", "kubelet_config_uploaded", "machines", "nodes"),
     on_nodes=("kubelet_settings",),
     only_upgrades=True,
     reconfigures=True,

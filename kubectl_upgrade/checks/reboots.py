@@ -59,8 +59,7 @@ def _problems(
     for unit in reboot.off:
         yield Level.BLOCKER, f"{unit} does not start at boot", f"run `systemctl enable {unit}` on the node"
     if reboot.swaps and next_setting(host, context, "failSwapOn", facts.fail_swap_on).value != "false":
-        message = f"a reboot enables swap ({some_of(reboot.swaps)}), which keeps the kubelet from starting"
-        yield Level.BLOCKER, message, "remove it from /etc/fstab, or `systemctl mask` its unit"
+        yield _swap_problem(reboot)
     for mount in reboot.by_hand:
         message = f"{mount} was mounted manually, and will not be mounted after a reboot"
         yield Level.BLOCKER, message, "add it to /etc/fstab, or write a mount unit for it"
@@ -87,6 +86,15 @@ def _problems(
     yield from _name_problems(node, reboot)
     for reason in reboot.reasons:
         yield Level.INFO, f"a reboot is already pending: {reason}", ""
+
+
+def _swap_problem(reboot: Reboot) -> tuple[Level, str, str]:
+    enables = f"a reboot enables swap ({some_of(reboot.swaps)})"
+    fix = "remove it from /etc/fstab, or `systemctl mask` its unit"
+    if reboot.swapoff_files:
+        message = f"{enables}, so the kubelet starts only once the swapoff in {reboot.swapoff_files[0]} has disabled it"
+        return Level.WARN, message, fix
+    return Level.BLOCKER, f"{enables}, which keeps the kubelet from starting", fix
 
 
 _PURPOSES: Mapping[str, str] = {"api": "the API endpoint", "etcd": "the etcd endpoint", "registry": "the registry"}

@@ -37,7 +37,7 @@ _REPEATABLE = frozenset({"--service-account-issuer"})
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
-    reads=("kubeadm_config", "kubelet_config_changed", "nodes"),
+    reads=("kubeadm_config", "add_ons", "kubelet_config_changed", "kubelet_config_uploaded", "nodes"),
     on_nodes=("certificates", "kubeadm", "kubeadm_objects", "kubelet_config", "kubelet_settings", "rendered"),
     mandatory=True,
 )

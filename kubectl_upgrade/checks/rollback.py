@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.configuration import Settings, without_gates
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_settings import manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS
-from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.rules.rule_types import ReplacedFlag
 
 _PROXY = "kube-proxy"
+# ConfigMap → the setting of kubeadm-config with which neither an upgrade nor its rollback changes it
+_DISABLED_BY = {"coredns": "dns.disabled", _PROXY: "proxy.disabled"}
 _JSON_STRING = re.compile(r'"(\\.|[^"\\])*"')
 _ENCRYPTION = "encryption-provider-config"
 _DECRYPT = "https://kubernetes.io/docs/tasks/administer-cluster/decrypt-data/"
@@ -51,14 +53,18 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
         )
         yield _unknown("kubeadm's ConfigMaps", unknown)
         return
-    if _PROXY in today and _PROXY not in before and not isinstance(facts.kube_proxy, Unknown):
+    unmanaged = _disabled_add_ons(before) & _disabled_add_ons(today)
+    if _PROXY in unmanaged:
+        yield from _unmanaged_kube_proxy(facts.kube_proxy, context.target)
+    elif _PROXY in today and _PROXY not in before and not isinstance(facts.kube_proxy, Unknown):
         yield Finding(
             Level.BLOCKER,
             f"kube-proxy was installed by the upgrade, so it would stay at {facts.kube_proxy}, which is newer than "
             "the API servers",
             fix="remove it: kubectl -n kube-system delete ds/kube-proxy cm/kube-proxy",
         )
-    for name, now in today.items():
+    for name in (name for name in today if name not in unmanaged):
+        now = today[name]
         was = before.get(name, now)  # a ConfigMap that is not in the backup is not replaced
         if isinstance(was, Unknown):
             yield _unknown(name, was.reason)
@@ -68,6 +74,22 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
             rules = replaced_flags(context.target, _next_minor(context.target))
             old, new = (_without_dropped_gates(_with_replacements(one, rules), context.target) for one in (was, now))
             yield from _reverted_changes(name, old, new)
+
+
+def _disabled_add_ons(config_maps: Mapping[str, Maybe[Settings]]) -> set[str]:
+    settings = config_maps.get("kubeadm-config", {})
+    if isinstance(settings, Unknown):
+        return set()
+    return {name for name, field in _DISABLED_BY.items() if settings.get(field) == "true"}
+
+
+def _unmanaged_kube_proxy(version: Maybe[Version], target: Version) -> Iterator[Finding]:
+    if not isinstance(version, Unknown) and version.minors_above(target) > 0:
+        yield Finding(
+            Level.BLOCKER,
+            f"kubeadm does not manage kube-proxy, so it would stay at {version}, which is newer than the API servers",
+            fix=f"downgrade it to {target.line} with the tool that has installed it, then plan the rollback again",
+        )
 
 
 def _next_minor(version: Version) -> Version:

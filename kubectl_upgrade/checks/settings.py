@@ -16,6 +16,7 @@ from kubectl_upgrade.model.kept_settings import (
     changed_objects,
     is_absent,
     is_somebodys,
+    missed_uploads,
 )
 from kubectl_upgrade.model.reconfiguration import new_add_ons
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
@@ -27,7 +28,7 @@ _KUBELET = "the kubelet's config.yaml"
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
-    reads=("kubeadm_config", "kubelet_config_changed", "nodes"),
+    reads=("kubeadm_config", "add_ons", "kubelet_config_changed", "kubelet_config_uploaded", "nodes"),
     on_nodes=("kubeadm", "kubeadm_objects", "kubelet_settings"),
     only_upgrades=True,
     reconfigures=True,
@@ -55,6 +56,12 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"unnoticed: {objects.reason}",
             fix="fix that and plan again; or save their objects, waive this check, and compare them after the upgrade",
         )
+    yield from _kubelets(facts, context)
+
+
+def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    missed = missed_uploads(facts)
+    conflicts = defaultdict[str, list[str]](list)
     unknown = defaultdict[str, list[str]](list)
     kubelets = defaultdict[tuple[tuple[Difference, ...], bool], list[str]](list)
     unchanged = set() if context.restarts_control_planes else {node.name for node in facts.control_planes}
@@ -65,11 +72,20 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             unknown[f"the kubelet: {found.reason}"].append(node)
             continue
         kubelets[edits, True].append(node)
+        if node in missed and (names := ", ".join(one.what for one in edits if one.later is not None)):
+            conflicts[names].append(node)
         if not context.reconfigures:  # otherwise the check reconfiguration reports them
             # a setting that the file lacks is simply not rolled out yet
             kubelets[tuple(one for one in found if one not in edits and one.now is not None), False].append(node)
     for (differences, newer), nodes in kubelets.items():
         yield from _findings(_KUBELET, differences, nodes, kept=newer, how=_how_for_kubelets(newer=newer))
+    for names, nodes in conflicts.items():
+        yield finding_on(
+            nodes,
+            Level.WARN,
+            f"the plan keeps the node's {names}, although the value in kubelet-config may be the newer one",
+            "to use the value in kubelet-config, delete the setting from the plan's keep-settings step",
+        )
     for what, nodes in unknown.items():
         yield finding_on(nodes, Level.WARN, f"the upgrade may overwrite manual edits in the configuration of {what}")
 

@@ -7,7 +7,7 @@ from kubectl_upgrade.checks.base import Check
 
 # topic → the modules of this package that hold its checks
 _MODULES = {
-    "Versions and removed features": ("versions", "removed_apis", "removed", "feature_gates"),
+    "Versions and removed features": ("versions", "installers", "removed_apis", "removed", "feature_gates"),
     "Access to the nodes": ("node_access", "prerequisites"),
     "Nodes and kubelets": ("nodes", "kubelets", "hosts"),
     "Packages and images": ("packages", "repository_key", "downloads"),

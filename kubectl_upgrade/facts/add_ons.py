@@ -45,6 +45,7 @@ async def read_add_ons(cluster: Cluster) -> AddOns:
         kube_proxy_server=_server(_value(proxy, "kubeconfig.conf")),
         corefile=corefile(text) if isinstance(text, str) else text,
         dns_images=deployments if isinstance(deployments, Unknown) else tuple(map(_image, deployments or ())),
+        dns_creators=() if isinstance(deployments, Unknown) else tuple(filter(None, map(_creator, deployments or ()))),
     )
 
 
@@ -90,6 +91,11 @@ def _yaml(text: Maybe[str | Broken | None]) -> Maybe[str | Broken | None]:
 def _image(deployment: Json) -> str:
     containers = deployment["spec"]["template"]["spec"].get("containers") or [{}]
     return str(containers[0].get("image", ""))
+
+
+def _creator(deployment: Json) -> str:
+    metadata = deployment["spec"]["template"].get("metadata") or {}
+    return str((metadata.get("annotations") or {}).get("createdby", ""))
 
 
 async def read_kube_proxy(cluster: Cluster) -> Maybe[Version]:

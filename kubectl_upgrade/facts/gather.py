@@ -111,6 +111,7 @@ async def gather(
         fail_swap_on=kubelet_config.fail_swap_on(kubelets),
         static_pod_path=kubelet_config.static_pod_path(kubelets),
         kubelet_config_changed=kubelet_config.last_change(kubelets),
+        kubelet_config_uploaded=kubelet_config.last_upload(kubelets),
         kube_proxy=proxy,
         nodes=nodes,
         virtual_nodes=virtual,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -15,6 +15,7 @@ from kubectl_upgrade.model.names import FIELD_MANAGER, MANIFESTS_FOLDER
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubelet-config"
+_KUBEADM = "kubeadm"
 
 
 def fail_cgroup_v1(config_map: Json) -> bool:
@@ -28,13 +29,23 @@ def fail_swap_on(config_map: Json) -> bool:
 
 
 def last_change(config_map: Json) -> float:
-    """When it was last changed, in seconds since 1970; 0 if the API server has no record of that.
+    """When an operator last changed it, in seconds since 1970; 0 if the API server has no record of that.
 
     This tool's own changes do not count: dropping a feature gate must not make the manual edits on nodes look outdated.
     """
-    entries = config_map.get("metadata", {}).get("managedFields") or ()
-    times = (str(one.get("time")) for one in entries if one.get("manager") != FIELD_MANAGER)
-    return max((datetime.fromisoformat(time).timestamp() for time in times if time[:1].isdigit()), default=0)
+    return max((time for manager, time in _writes(config_map) if manager not in {FIELD_MANAGER, _KUBEADM}), default=0)
+
+
+def last_upload(config_map: Json) -> float:
+    """When kubeadm last changed its text. An upgrade does that if it adds an empty field or sorts the keys."""
+    return max((time for manager, time in _writes(config_map) if manager == _KUBEADM), default=0)
+
+
+def _writes(config_map: Json) -> Iterator[tuple[str, float]]:
+    for entry in config_map.get("metadata", {}).get("managedFields") or ():
+        time = str(entry.get("time"))
+        if time[:1].isdigit():
+            yield str(entry.get("manager")), datetime.fromisoformat(time).timestamp()
 
 
 def plain_values(config_map: Json) -> dict[str, str]:

@@ -50,7 +50,9 @@ class Facts:
     static_pod_path: str = MANIFESTS_FOLDER
     """kubelet-config's staticPodPath"""
     kubelet_config_changed: float = 0
-    """when kubelet-config was last changed, in seconds since 1970"""
+    """when an operator last changed kubelet-config, in seconds since 1970; kubeadm's upload may erase that record"""
+    kubelet_config_uploaded: float = 0
+    """when an upload by kubeadm last changed its text"""
     kube_proxy: Maybe[Version]
     """from the DaemonSet's image; Unknown when kubeadm does not manage kube-proxy"""
     nodes: tuple[NodeObject, ...]
@@ -92,6 +94,11 @@ class Facts:
         """Return a copy without these nodes."""
         hosts = {name: host for name, host in self.hosts.items() if name not in names}
         return replace(self, nodes=tuple(node for node in self.nodes if node.name not in names), hosts=hosts)
+
+    @property
+    def from_kubespray(self) -> bool:
+        """Whether kubespray has deployed the cluster's DNS."""
+        return isinstance(self.add_ons, AddOns) and "kubespray" in self.add_ons.dns_creators
 
     @property
     def control_planes(self) -> tuple[NodeObject, ...]:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
+from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 
 # The names of settings in a plan. Nodes validate them by the same rules (keep-settings.sh).
@@ -63,13 +64,20 @@ def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
         if not isinstance(found, Unknown):
             patched = isinstance(host.kubeadm, Kubeadm) and host.kubeadm.patches != "none"
             names = {one.what for one in found}
-            # a field that kubeadm would add may come from a new patch
-            return tuple(
-                one
-                for one in found
-                if _is_upgraded(facts, one, names) and not (patched and one.now is None and not is_absent(one))
-            )
+            upgraded = (one for one in found if _is_upgraded(facts, one, names))
+            return tuple(one for one in upgraded if not (patched and _may_come_from_patch(facts, one)))
     return found
+
+
+def _may_come_from_patch(facts: Facts, difference: Difference) -> bool:
+    """A field that kubeadm would add may come from a new patch. But kubespray's own CoreDNS simply lacks it."""
+    if facts.from_kubespray and _add_on_of(difference) == "dns":
+        return False
+    return difference.now is None and not is_absent(difference)
+
+
+def _add_on_of(difference: Difference) -> str:
+    return "dns" if "dns" in difference.what.split("/")[1] else "proxy"
 
 
 def is_absent(difference: Difference) -> bool:
@@ -87,7 +95,7 @@ def is_somebodys(difference: Difference) -> bool:
 def _is_upgraded(facts: Facts, difference: Difference, names: set[str]) -> bool:
     """Is this object's add-on upgraded? It is not if it is disabled, or if its workload was deleted."""
     config = facts.kubeadm_config
-    add_on = "dns" if "dns" in difference.what.split("/")[1] else "proxy"
+    add_on = _add_on_of(difference)
     disabled = config.dns_disabled if add_on == "dns" else config.proxy_disabled
     return not disabled and (_WORKLOADS[add_on] not in names or difference.what == _WORKLOADS[add_on])
 
@@ -96,15 +104,51 @@ def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference
     """Yield each node, the differences in its config.yaml, and the manual edits among them. The other differences come
     from a later change to kubelet-config or to a patch, which has not been rolled out yet.
     """
-    for node in facts.linux:
+    for node, settings in _kubelet_settings(facts, facts.linux):
+        found = settings.differences
+        if isinstance(found, Unknown):
+            yield node.name, found, ()
+        else:
+            yield node.name, found, tuple(one for one in found if _is_manual_edit(facts, node, settings, one))
+
+
+def missed_uploads(facts: Facts) -> set[str]:
+    """The nodes that an upgrade has left behind after its kubeadm had rewritten kubelet-config. The cluster no longer
+    shows whether an operator had changed that ConfigMap before or after their config.yaml.
+    """
+    found = _kubelet_settings(facts, facts.linux)
+    return {node.name for node, settings in found if _missed_upload(facts, node, settings)}
+
+
+def _kubelet_settings(facts: Facts, nodes: Iterable[NodeObject]) -> Iterator[tuple[NodeObject, KubeletSettings]]:
+    for node in nodes:
         host = facts.hosts.get(node.name)
-        settings = host.kubelet_settings if isinstance(host, HostFacts) else None
-        if isinstance(settings, KubeletSettings):
-            found = settings.differences
-            if isinstance(found, Unknown) or settings.changed < facts.kubelet_config_changed:
-                yield node.name, found, ()
-            else:
-                yield node.name, found, tuple(one for one in found if one.what not in settings.patched)
+        if isinstance(host, HostFacts) and isinstance(host.kubelet_settings, KubeletSettings):
+            yield node, host.kubelet_settings
+
+
+def _missed_upload(facts: Facts, node: NodeObject, settings: KubeletSettings) -> bool:
+    is_behind = node.kubelet < facts.kubeadm_config.kubernetes_version
+    return is_behind and facts.kubelet_config_changed <= settings.changed < facts.kubelet_config_uploaded
+
+
+def _is_manual_edit(facts: Facts, node: NodeObject, settings: KubeletSettings, difference: Difference) -> bool:
+    if difference.what in settings.patched:
+        return False
+    written = max(facts.kubelet_config_changed, facts.kubelet_config_uploaded)
+    if settings.changed >= written:
+        return True
+    if _missed_upload(facts, node, settings):
+        return difference.now is not None
+    if difference.later is not None:
+        return False
+    # If the last change had removed this field from kubelet-config, every file from before that change would have it.
+    return any(
+        0 < other.changed < written
+        and not isinstance(other.differences, Unknown)
+        and all(one.what != difference.what for one in other.differences)
+        for _, other in _kubelet_settings(facts, facts.control_planes)
+    )
 
 
 def can_be_kept(difference: Difference) -> bool:

@@ -96,6 +96,8 @@ class AddOns:
     """Corefile of the ConfigMap coredns"""
     dns_images: Maybe[tuple[str, ...]]
     """image of the first container in each Deployment labelled k8s-app=kube-dns"""
+    dns_creators: tuple[str, ...] = ()
+    """the annotation `createdby` in their pod templates"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

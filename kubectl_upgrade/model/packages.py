@@ -91,7 +91,8 @@ class Offers:
             enable = f"set enabled=1 in {self.disabled_source}, or, if another repository serves Kubernetes, "
             return (enable if self.disabled_source else "") + (
                 f"run `{_REFRESH_COMMANDS[self.cached_by]}` on the nodes, because only their cached package lists "
-                "were read; if the release is still missing, publish it in their repository"
+                "were read; if the release is still missing, publish it in their repository, or, if your mirror has "
+                f"one for each minor version, add that of {line} to their sources"
             )
         if _OUTDATED_SIGNATURE in self.refused.get(line, ""):
             return (

@@ -138,6 +138,8 @@ class Reboot:
     """units of the kubelet, its resolver and the container runtime that do not start at boot"""
     swaps: tuple[str, ...] = ()
     """swap that is turned on at boot"""
+    swapoff_files: tuple[str, ...] = ()
+    """crontabs, units and scripts that run swapoff at boot"""
     by_hand: tuple[str, ...] = ()
     """file systems used by Kubernetes that were mounted manually"""
     unset: tuple[str, ...] = ()

@@ -181,6 +181,9 @@ def _control_plane(plan: Plan, entry: ControlPlane, facts: Facts, progress: Prog
     ):
         yield from _compare(f"{at}.cordoned", entry.cordoned, node.cordoned)
     want = expected_state(plan, entry, progress)
+    if entry.repository == "none":
+        # Earlier releases saw no minor in a name such as kubernetes-1.35. One with the target's minor is not switched.
+        want.allowed["repository"] = (plan.cluster.to.line, "none")
     yield from _versions(entry, facts, node, want)
     host = facts.hosts.get(entry.name)
     if isinstance(host, HostFacts):

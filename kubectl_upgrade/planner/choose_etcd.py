@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.packages import ImageSeen, UnavailableImage
@@ -37,7 +37,7 @@ def choose_etcd_tags(facts: Facts, target: Version) -> dict[str, Maybe[str]]:
 
 
 def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
-    """The first of the rule's tags that every control plane can pull."""
+    """The first of the rule's tags that every control plane can pull, or else may be able to pull."""
     if not _is_possible(facts, rule, minor):
         return Unknown(
             f"the plan can only upgrade members to a newer patch release of {rule.minimum.line.removeprefix('v')}"
@@ -51,6 +51,11 @@ def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
         if node is None:
             return tag
         lacking.append((node, tag, _image(facts, node, tag)))
+    # In the first hop, pull-etcd finds that out before anything changes.
+    if Version.parse(f"{minor}.0").minors_above(facts.kubeadm_config.kubernetes_version) == 1:
+        for tag in rule.tags:
+            if all(_may_pull(facts, node.name, tag) for node in facts.control_planes):
+                return tag
     if not lacking:
         return Unknown("the rules list no etcd image for this")
     reason = "; ".join(f"{node} may be unable to pull etcd:{tag}: {seen.why}" for node, tag, seen in lacking)
@@ -99,6 +104,15 @@ def _unfinished_upgrade(facts: Facts, minor: str) -> str:
         if found != version:
             return f"{pod.component} on {pod.node} is not at {version}, so an earlier upgrade is incomplete"
     return ""
+
+
+def _may_pull(facts: Facts, node: str, tag: str) -> bool:
+    """The node has looked for the image, and its container runtime may have a mirror or a login that it cannot see."""
+    host = facts.hosts.get(node)
+    if not isinstance(host, HostFacts) or isinstance(host.images, Unknown):
+        return False
+    seen = host.images.get(f"{etcd_repository(facts.kubeadm_config)}:{tag}")
+    return seen is not None and seen.state not in {"absent", "unauthorized"}
 
 
 def _image(facts: Facts, node: str, tag: str) -> ImageSeen:

@@ -7,6 +7,8 @@ from datetime import datetime
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unmanaged import unmanaged_components
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.summary import repairs
@@ -72,6 +74,12 @@ def other_add_ons(neighbours: UnmanagedAddOns) -> Iterator[tuple[str, tuple[str,
     return ((kind, found) for kind, found in kinds.items() if found)
 
 
+def not_managed_by_kubeadm(plan: Plan) -> Iterator[tuple[str, str]]:
+    """etcd, CoreDNS and kube-proxy if the upgrade does not change them, each with the reason."""
+    for name, field in unmanaged_components(plan.cluster_configuration).items():
+        yield name, f"kubeadm does not manage it ({field})"
+
+
 def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
     """The audit record: the approved plan, waivers, backups, and what was not upgraded."""
     plan = report.plan
@@ -94,6 +102,7 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
         yield "Not upgraded", f"kubelets of {some_of(behind, 10)}"
     if plan.is_maintenance:
         return
+    yield from (("Not upgraded", f"{name}: {why}") for name, why in not_managed_by_kubeadm(plan))
     if report.neighbours is None or report.rehearsal:
         yield "Not upgraded", NOT_UPGRADED if plan.containerd else f"the container runtime, {NOT_UPGRADED}"
     else:

@@ -62,11 +62,12 @@ async def restore_objects(action: Action, backup: str) -> None:
 
 
 def _restore_config_maps(action: Action, saved: SavedState) -> None:
-    """Restore those that still exist."""
+    """Restore those that still exist, except those of disabled add-ons."""
     store = action.cluster.store
+    disabled = {"coredns": saved.configuration.dns_disabled, "kube-proxy": saved.configuration.proxy_disabled}
     for name, config_map in saved.config_maps.items():
         there = store.find(CONFIG_MAPS, name, KUBE_SYSTEM)
-        if there is not None and there["data"] != config_map["data"]:
+        if there is not None and not disabled.get(name) and there["data"] != config_map["data"]:
             there["data"] = copy_json(config_map["data"])
             store.touch(there)
 

@@ -40,8 +40,9 @@ class FromBackup(Step):
 )
 class RestoreObjects(FromBackup):
     """Restore the ConfigMaps kubeadm-config, kubelet-config, kube-proxy and coredns, the DaemonSet kube-proxy and the
-    Deployment coredns from this node's backup. An add-on that was deleted after the upgrade is not recreated. This step
-    runs before the API servers are rolled back, because kube-proxy must not be newer than they are.
+    Deployment coredns from this node's backup. An add-on that was deleted after the upgrade is not recreated, and one
+    that was disabled in kubeadm-config is not changed. This step runs before the API servers are rolled back, because
+    kube-proxy must not be newer than they are.
     """
 
     def effects(self, site: Site) -> Effects:

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden
-from tests.support.checks import with_host
+from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts
 
 NAME = "changed-since-upgrade"
@@ -105,3 +105,18 @@ def test_a_kube_proxy_that_the_upgrade_has_added_is_reported():
 
 def test_the_check_runs_only_for_rollbacks():
     assert NAME not in {result.check for result in run_checks(sample_facts(), CheckContext(Version.parse("v1.35.4")))}
+
+
+@pytest.mark.parametrize(("add_on", "field"), [("coredns", "dns.disabled"), ("kube-proxy", "proxy.disabled")])
+def test_changes_to_a_disabled_add_on_are_not_reverted(add_on, field):
+    for configuration, expected in ((BEFORE, "blocker"), ({**BEFORE, field: "true"}, "pass")):
+        today, backup = ({"kubeadm-config": configuration, add_on: {"setting": value}} for value in ("1", "2"))
+        assert [result.result for result in results(today, backup)] == [expected]
+
+
+def test_a_disabled_kube_proxy_must_not_stay_newer_than_the_api_servers():
+    maps = {"kubeadm-config": {"proxy.disabled": "true"}}
+    facts = replace(sample_facts(), config_maps=maps, kube_proxy=V)
+    for target, count in (("v1.36.3", 1), ("v1.37.1", 0)):
+        found = findings_of(facts, NAME, target, rollback=True, config_maps_before=maps)
+        assert sum("kube-proxy" in one.message for one in found) == count

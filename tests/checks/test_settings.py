@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.hosts import FACTS
+from kubectl_upgrade.facts.kubelet_config import last_change, last_upload
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kept_settings import Names, settings_to_keep
 from kubectl_upgrade.model.reconfiguration import new_settings
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.versions import RequestedVersion
+from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planner.make_plan import make_plan
@@ -23,7 +25,7 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.kubeadm import KeepSettings
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden
-from tests.support.checks import TARGET, findings_of, results_of, with_host
+from tests.support.checks import TARGET, findings_of, results_of, with_add_ons, with_host
 from tests.support.sample_facts import sample_facts
 from tests.support.stages import comes_before
 
@@ -104,6 +106,61 @@ def test_kubelets_keep_what_is_newer_than_kubelet_config() -> None:
         ("- maxPods: 200  # kubectl-edit, 2026-12-21", "+ maxPods: 110"),
     )
     assert settings_to_keep(older) == {}
+
+
+def written_by(facts: Facts, manager: str, cluster: Version) -> Facts:
+    """kubelet-config is newer than the nodes' files, and the cluster has this version."""
+    config_map = {"metadata": {"managedFields": [{"manager": manager, "time": "2026-07-01T00:00:00Z"}]}}
+    return replace(
+        facts,
+        kubeadm_config=replace(facts.kubeadm_config, kubernetes_version=cluster),
+        kubelet_config_changed=last_change(config_map),
+        kubelet_config_uploaded=last_upload(config_map),
+    )
+
+
+def test_a_second_plan_keeps_the_settings_of_a_worker_that_the_first_left_out() -> None:
+    added, changed = own("kubelet/allowedUnsafeSysctls"), own("kubelet/maxPods", "200", "110")
+    pending = own("kubelet/failCgroupV1", None, "false")
+    before = with_kubelet(sample_facts(), "w1", added, changed, pending)
+    facts = written_by(before, "kubeadm", TARGET)
+    assert settings_to_keep(facts) == {"w1": Names((added.what, changed.what))}
+    assert dict(new_settings(facts)) == {"w1": (pending,)}
+    kept, conflict = findings_of(facts, "settings-kept", control_planes_done=True)
+    assert (kept.level.value, conflict.level.value) == ("info", "warn")
+    golden.check(conflict, changed.what)
+    # an operator's change is still rolled out, even one that was uploaded with kubeadm
+    assert settings_to_keep(written_by(before, "kubectl-edit", TARGET)) == {}
+    assert settings_to_keep(written_by(before, "kubeadm", before.kubeadm_config.kubernetes_version)) == {}
+
+
+def test_a_field_that_kubelet_config_never_had_survives_a_change_of_another() -> None:
+    added, removed = own("kubelet/allowedUnsafeSysctls"), own("kubelet/featureGates")
+    worker = with_kubelet(sample_facts(), "w1", added, removed, changed=0.5)
+    assert settings_to_keep(with_kubelet(worker, "cp1", removed, changed=0.5)) == {"w1": Names((added.what,))}
+    # a control plane node that has the change already is no evidence
+    assert settings_to_keep(with_kubelet(worker, "cp1")) == {}
+
+
+def test_kubesprays_coredns_gains_no_fields_on_a_node_with_patches() -> None:
+    lacking = own(f"{COREDNS}.tolerations", now=None, later="x", by="")
+    facts = with_add_ons(with_objects(lacking), dns_creators=("kubespray",))
+    kubeadm = replace(facts.hosts["cp2"].kubeadm, patches="standard")  # type: ignore[union-attr,type-var]
+    assert settings_to_keep(with_host(facts, "cp2", kubeadm=kubeadm))["cp1"] == Names((lacking.what,))
+
+
+def test_of_kube_proxys_kubeconfig_only_a_different_server_is_shown() -> None:
+    def shown(now: str, later: str) -> tuple[str | None, str | None]:
+        setting = "configmaps/kube-proxy/data.kubeconfig.conf data\tkubeconfig.conf\t"
+        text = f"lost {setting}{json.dumps(now)}\nback {setting}{json.dumps(later)}\nmanaged configmaps/kube-proxy {{\n"
+        found = FACTS["kubeadm-objects"].parse(FactOutput(0, text))
+        assert isinstance(found, tuple)
+        return found[0].now, found[0].later
+
+    local, remote = "server: https://127.0.0.1:6443", "server: https://api.example.com:6443"
+    assert shown(f"  {local}\nname: a\n", f"  {remote}\nname: a") == (local, remote)
+    assert shown(f"{local}\ntoken: secret", remote) == ("", "")
+    assert shown("server: https://me:secret@localhost", remote) == ("", "")
 
 
 def test_a_new_patch_is_rolled_out_and_other_edits_are_kept() -> None:

@@ -41,23 +41,29 @@ version = 3
 """
 
 
-def containerd(cache: Cache, module: Path = CONTAINERD_MODULE) -> Path:
+def containerd(cache: Cache, module: Path = CONTAINERD_MODULE, import_path: str = CONTAINERD) -> Path:
     """Build containerd, ctr and the shim."""
-    version = minors.source_version_in(module / "go.mod", CONTAINERD)
-    linker = f"{minors.STRIPPED} -X {CONTAINERD}/version.Version={version.removeprefix('v')}"
+    version = minors.source_version_in(module / "go.mod", import_path)
+    linker = f"{minors.STRIPPED} -X {import_path}/version.Version={version.removeprefix('v')}"
     return minors.tools(cache, f"containerd-{version}", module, linker)
 
 
 def root_file_system(cache: Cache, debian: Path) -> Path:
     """A copy of a root file system with systemd-resolved, and with containerd 2 in place of Debian's binaries."""
-    extended, binaries = rootfs.extend(cache, debian, PACKAGES, FINISH), containerd(cache)
+    return with_containerd(
+        cache, "rootfs-like-ubuntu", rootfs.extend(cache, debian, PACKAGES, FINISH), containerd(cache)
+    )
+
+
+def with_containerd(cache: Cache, name: str, root: Path, binaries: Path) -> Path:
+    """A copy of a root file system with these binaries in place of Debian's."""
 
     def make(directory: Path) -> None:
-        run(["cp", "--archive", f"{extended}/.", directory])
+        run(["cp", "--archive", f"{root}/.", directory])
         for binary in binaries.iterdir():
             shutil.copy(binary, directory / "usr/bin")
 
-    return cache.folder("rootfs-like-ubuntu", {"root": cache.name(extended), "containerd": cache.name(binaries)}, make)
+    return cache.folder(name, {"root": cache.name(root), "containerd": cache.name(binaries)}, make)
 
 
 def files(socket: str, pause: str, *, container: bool = True) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""A backup contains the API server's encryption configuration, or says that it does not."""
+"""A backup contains the encryption configuration and the other files that manifests name, or says what it lacks."""
 
 from __future__ import annotations
 
@@ -59,3 +59,28 @@ def test_a_link_is_restored_with_its_target(etcd: Machine) -> None:
 @pytest.mark.parametrize("volume", ["emptyDir: {}", "hostPath: {path: /gone}"], ids=["emptyDir", "deleted"])
 def test_a_file_that_is_not_on_the_node_is_reported(etcd: Machine, volume: str) -> None:
     golden.check(back_up(etcd, "/in/pod", volume), FLAG)
+
+
+def test_certificates_and_keys_are_saved_wherever_they_are(etcd: Machine) -> None:
+    directory = "/etc/ssl/etcd/ssl"
+    volume = (
+        f"    volumeMounts: [{{name: a, mountPath: /in}}]\n  volumes: [{{name: a, hostPath: {{path: {directory}}}}}]\n"
+    )
+    flags = {
+        "kube-apiserver": (
+            "--etcd-cafile=/in/ca.pem --etcd-certfile=/in/node.pem --etcd-keyfile /in/node-key.pem "
+            "--tls-sni-cert-key=/in/sni.crt,/in/sni.key:a.example,b.example --oidc-ca-file=/in/gone.pem "
+            "--audit-log-path=/in/log --log-file=/in/log --token-auth-file="
+        ),
+        "kube-controller-manager": "--cluster-signing-key-file=/in/signer.key --root-ca-file=/in/ca.pem",
+    }
+    for component, words in flags.items():
+        etcd.write(f"/etc/kubernetes/manifests/{component}.yaml", manifest(component, *words.split()) + volume)
+    named = ["ca.pem", "node-key.pem", "node.pem", "signer.key", "sni.crt", "sni.key"]
+    etcd.must(f"mkdir -p -m 700 {directory} && cd {directory} && touch log {' '.join(named)}")
+    done = etcd.act("backup-etcd", "v1.35.4")
+    assert done.code == 0, done.text
+    golden.check([line for line in Tag.NOT_SAVED.texts(done.text.splitlines()) if "(--" in line], "gone.pem")
+    restored = etcd.must(f"rm -r {directory} && tar -xvf {ARCHIVE} -C / etc/ssl").split()
+    assert sorted(path.rpartition("/")[2] for path in restored) == ["", *named]
+    assert etcd.must(f"stat -c %a {directory}") == "700\n"

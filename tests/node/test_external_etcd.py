@@ -33,12 +33,12 @@ def node(bare, request):
 
 
 @pytest.fixture
-def control_plane(node):
+def control_plane(node, request):
     """Its API server's first endpoint is dead."""
     files = {"cafile": "ca.crt", "certfile": "healthcheck-client.crt", "keyfile": "healthcheck-client.key"}
     given = [f"--etcd-servers={client_url(2)},{client_url()}", *(f"--etcd-{k}={PKI}/{v}" for k, v in files.items())]
     node.write(APISERVER, manifest("kube-apiserver", *given, image="registry.k8s.io/kube-apiserver:v1.34.4"))
-    with member(node, f"etcd {' '.join(flags())}"):
+    with member(node, f"etcd {' '.join(flags())} {getattr(request, 'param', '')}"):
         await_health(node)
         node.must(f"{etcdctl()} put key value")
         yield node
@@ -65,6 +65,36 @@ def test_etcd_3_5_needs_no_etcdutl(control_plane):
     done = control_plane.act("backup-etcd", "v1.35.4")
     assert (done.code, control_plane.file(f"{BACKUP}/etcd.db").exists()) == (0, True), done.text
     assert trial(control_plane).splitlines()[-1] == "value"
+
+
+@pytest.mark.parametrize("node", ["3.5.32"], indirect=True)
+@pytest.mark.parametrize("control_plane", ["--enable-v2", "--enable-v2 --enable-grpc-gateway=false"], indirect=True)
+def test_asking_for_health_writes_no_v2_record(control_plane):
+    check = "etcdutl check v2store --data-dir /var/lib/etcd1"
+    assert control_plane.fact("external-etcd")[1].healthy
+    assert control_plane.must(f"{PREAMBLE}; include etcd-quorum; missing_for_quorum health 1 {client_url()}") == ""
+    assert control_plane.run(check).code == 0
+    control_plane.must(f"{PREAMBLE}; include etcd-member; query_member {client_url()}/health")
+    assert control_plane.run(check).code != 0
+
+
+@pytest.mark.parametrize("node", ["3.5.32"], indirect=True)
+@pytest.mark.parametrize("control_plane", ["--enable-v2"], indirect=True)
+def test_a_member_with_the_v2_api_is_unhealthy_with_an_alarm(control_plane):
+    alarm = """--data '{"action":"ACTIVATE","memberID":1,"alarm":"NOSPACE"}'"""
+    control_plane.must(f"{PREAMBLE}; include etcd-member; query_member {client_url()}/v3/maintenance/alarm {alarm}")
+    found = control_plane.fact("external-etcd")[1]
+    assert (found.healthy, "NOSPACE" in found.said) == (False, True)
+
+
+@pytest.mark.parametrize("node", ["3.5.32"], indirect=True)
+@pytest.mark.parametrize("control_plane", ["--enable-v2", "--enable-v2 --enable-grpc-gateway=false"], indirect=True)
+def test_a_member_with_the_v2_api_is_unhealthy_without_a_quorum(control_plane):
+    control_plane.must(f"{etcdctl()} member add m2 --peer-urls {peer_url(2)}")
+    has_no_leader = f"query_member {client_url()}/metrics | grep -qx 'etcd_server_has_leader 0'"
+    control_plane.must(f"{PREAMBLE}; include etcd-member; until {has_no_leader}; do sleep 0.2; done")
+    found = control_plane.fact("external-etcd")[1]
+    assert (found.healthy, "no leader" in found.said.lower()) == (False, True)
 
 
 def test_without_permission_the_rest_is_saved(control_plane):

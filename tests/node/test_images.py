@@ -127,11 +127,6 @@ def test_an_anonymous_token_is_fetched(containerd_node: Machine, registry: str) 
     [
         ("/etc/containerd/config.toml", f"{REGISTRY_TABLE}.mirrors]\n", "absent"),
         ("/etc/containerd/config.toml", f'{REGISTRY_TABLE}.mirrors."registry.example.com"]\n', "unknown"),
-        (
-            "/var/lib/kubelet/kubeadm-flags.env",
-            "KUBELET_KUBEADM_ARGS=--container-runtime-endpoint=/crio.sock",
-            "unknown",
-        ),
         ("/var/lib/kubelet/config.yaml", "imageServiceEndpoint: unix:///run/shim.sock", "unknown"),
     ],
 )
@@ -273,3 +268,60 @@ def test_each_of_several_images_gets_its_own_answer(containerd_node: Machine, re
     found = asked(containerd_node, "3.5.99-0", "3.5.40-0", "3.5.26-0", "3.5.41-0")
     states = {tag: seen.state for tag, seen in found.items()}
     assert states == {"3.5.99-0": "absent", "3.5.40-0": "offered", "3.5.26-0": "unauthorized", "3.5.41-0": "offered"}
+
+
+@pytest.mark.parametrize("table", ['prefix = "127.0.0.1:1/k8s"', 'location = "127.0.0.1:1/k8s"\n[[registry.mirror]]'])
+def test_crio_has_its_own_mirrors(bare: Machine, registry: str, table: str) -> None:
+    bare.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///var/run/crio/crio.sock\n")
+    bare.program("crictl", "#!/bin/sh\nexit 1\n")
+    mirrored(bare, f'server = "{registry}"\n', "_default")
+    assert not asked(bare, "3.5.32-0", repository="127.0.0.1:1/k8s/etcd")["3.5.32-0"].there
+    mirror = f'[[registry]]\n{table}\nlocation = "{registry.removeprefix("http://")}/cache"\ninsecure = true\n'
+    bare.write("/etc/containers/registries.conf.d/mirror.conf", mirror)
+    found = asked(bare, "3.5.32-0", "3.5.99-0", repository="127.0.0.1:1/k8s/etcd")
+    assert {tag: seen.state for tag, seen in found.items()} == {"3.5.32-0": "offered", "3.5.99-0": "unknown"}
+    assert {path for _, path, _ in Registry.asked} == {f"/v2/cache/etcd/manifests/{tag}" for tag in found}
+
+
+REGISTRIES_CONF = """\
+unqualified-search-registries = ["a.test"]
+[[registry]]
+location = "a.test"  # a comment
+  [[registry.mirror]]
+  location = 'first.test/a/'
+  [[registry.mirror]]
+  location = "digests.test"
+  pull-from-mirror = "digest-only"
+[[registry]]
+prefix = "a.test/team"
+location = "team.test"
+mirror-by-digest-only = true
+mirror = [{location = "digests.test"}]
+[[registry]]
+prefix = "*.b.test"
+mirror = [
+  { location = "first.test/b", insecure = true },
+  { location = "second.test" },
+]
+blocked = true
+[[registry]]
+prefix = "c.test"
+location = "replaced.test"
+[aliases]
+location = "alias.test/location"
+"""
+PULL_SOURCES = {
+    "a.test/etcd:1": ["first.test/a/etcd:1 false", "a.test/etcd:1 false"],
+    "a.test/team/etcd:1": ["team.test/etcd:1 false"],
+    "a.test/teams:1": ["first.test/a/teams:1 false", "a.test/teams:1 false"],
+    "eu.b.test/etcd:1": ["first.test/b/etcd:1 true", "second.test/etcd:1 false"],
+    "b.test/etcd:1": ["b.test/etcd:1 false"],
+    "c.test/etcd:1": ["drop-in.test/etcd:1 false"],
+}
+
+
+def test_the_longest_prefix_in_crios_last_file_decides(bare: Machine) -> None:
+    bare.write("/etc/containers/registries.conf", REGISTRIES_CONF)
+    bare.write("/etc/containers/registries.conf.d/c.conf", '[[registry]]\nprefix = "c.test"\nlocation = "drop-in.test"')
+    script = "lib=/srv/lib; . $lib/include.sh; include crio-registries; crio_pull_sources"
+    assert {image: bare.must(f"{script} {image}").splitlines() for image in PULL_SOURCES} == PULL_SOURCES

@@ -128,3 +128,10 @@ def test_a_nameserver_that_network_manager_does_not_know_is_lost(node):
     assert node.fact("reboot").lost_nameservers == ("192.0.2.54",)
     node.program("NetworkManager", "#!/bin/sh\necho dns=none\n")
     assert node.fact("reboot").lost_nameservers == ()
+
+
+def test_a_mirror_of_crio_is_a_needed_name(node):
+    node.write("/var/lib/kubelet/config.yaml", "containerRuntimeEndpoint: unix:///var/run/crio/crio.sock\n")
+    node.write("/etc/containers/registries.conf", '[[registry]]\nprefix = "a.test"\nlocation = "registry.example:5000"')
+    node.write("/etc/containerd/certs.d/a.test/hosts.toml", 'server = "https://unused.example"\n')
+    assert {one.name for one in node.fact("reboot").lost_names} == {NAME, "registry.example"}

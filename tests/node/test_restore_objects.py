@@ -56,6 +56,27 @@ def test_the_backup_shows_its_config_maps(node):
     assert "too large" in config_maps["coredns"].reason
 
 
+@pytest.mark.parametrize(
+    ("version", "disabled", "unchanged"),
+    [("v1beta4", "dns", "coredns"), ("v1beta4", "proxy", "kube-proxy"), ("v1beta3", "dns", "")],
+)
+def test_an_add_on_that_kubeadm_does_not_manage_is_not_restored(node, version, disabled, unchanged):
+    data = {"ClusterConfiguration": f"apiVersion: kubeadm.k8s.io/{version}\n{disabled}:\n  disabled: true\n"}
+    node.ask("PUT", f"{CORE}/configmaps/kubeadm-config", {"metadata": {"name": "kubeadm-config"}, "data": data})
+    node.machine.must(SAVE)
+    kinds = {"coredns": "Deployment", "kube-proxy": "DaemonSet"}
+    for name, kind in kinds.items():
+        changed = workload(kind, name, name)
+        changed["spec"]["minReadySeconds"] = 7
+        node.ask("PUT", f"{APPS}/{kind.lower()}s/{name}", changed)
+        node.ask("PUT", f"{CORE}/configmaps/{name}", {"metadata": {"name": name}, "data": {"since": "after"}})
+    done = node.machine.act("restore-objects", BACKUP)
+    assert done.code == 0, done.text
+    for name, kind in kinds.items():
+        assert ("minReadySeconds" in node.ask("GET", f"{APPS}/{kind.lower()}s/{name}")["spec"]) == (name == unchanged)
+        assert (node.data(name) == {"since": "after"}) == (name == unchanged)
+
+
 def test_removed_add_ons_stay_removed(node):
     gone = [f"{CORE}/configmaps/kube-proxy", f"{APPS}/daemonsets/kube-proxy", f"{APPS}/deployments/coredns"]
     for path in gone:

@@ -21,7 +21,7 @@ BEST, ENOUGH = f"{ETCD}:3.5.32-0", f"{ETCD}:3.5.26-0"
 HERE, OFFERED, ABSENT = ImageSeen("here"), ImageSeen("offered"), ImageSeen("absent", "https://mirror answered 404")
 BOTH = {BEST: HERE, ENOUGH: OFFERED}
 SECOND = {BEST: ABSENT, ENOUGH: OFFERED}
-NONE = {BEST: ABSENT, ENOUGH: ImageSeen("unknown", "no answer")}
+NONE = {BEST: ABSENT, ENOUGH: ImageSeen("unauthorized", "https://mirror answered 401")}
 
 
 @pytest.fixture
@@ -56,6 +56,15 @@ def test_no_blocker_when_the_plan_can_move_etcd(old: Facts) -> None:
 
 def test_the_newest_image_that_all_nodes_can_pull_is_chosen(old: Facts) -> None:
     assert choose_etcd_tags(with_host(old, "cp2", images=SECOND), TO) == {"1.34": "3.5.26-0"}
+
+
+@pytest.mark.parametrize("seen", [ImageSeen("unknown", "no answer"), ImageSeen("guarded", "401")])
+def test_an_image_that_the_runtime_may_find_is_left_to_the_pull_in_the_first_hop(old: Facts, seen: ImageSeen) -> None:
+    uncertain = with_host(old, "cp3", images={BEST: seen, ENOUGH: seen})
+    assert choose_etcd_tags(uncertain, TO) == {"1.34": "3.5.32-0"}
+    assert choose_etcd_tags(with_host(old, "cp3", images={BEST: seen, ENOUGH: OFFERED}), TO) == {"1.34": "3.5.26-0"}
+    earlier = replace(old.kubeadm_config, kubernetes_version=Version.parse("v1.32.3"))
+    assert isinstance(choose_etcd_tags(replace(uncertain, kubeadm_config=earlier), TO)["1.34"], Unknown)
 
 
 def test_a_node_that_can_pull_no_image_blocks(old: Facts) -> None:

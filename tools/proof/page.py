@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tools.proof.items import Item, item_of, read_suites
 from tools.proof.results import Results, read_results
-from tools.proof.scenarios import TRAITS, Scenario, read_scenarios
+from tools.proof.scenarios import RUN_ONCE, TRAITS, Scenario, read_scenarios
 
 PAGE = Path("docs/internals/test-results.md")
 SUMMARY = Path("docs/reference/tested.md")
@@ -43,10 +43,10 @@ def _last_pass(item: Item, results: Results) -> str:
 
 def _coverage(passed: list[Scenario]) -> Iterator[str]:
     has_run = {trait for scenario in passed for trait in scenario.traits}
-    yield _head("", "Tested on a real cluster", "Not tested")
+    yield _head("", "Tested on a real cluster", "Run once, outside the test suite", "Not tested")
     for kind, traits in TRAITS.items():
-        never = [one for one in traits if one not in has_run]
-        yield _row(kind, ", ".join(one for one in traits if one in has_run), ", ".join(never))
+        columns = (has_run, RUN_ONCE - has_run, set(traits) - has_run - RUN_ONCE)
+        yield _row(kind, *(", ".join(one for one in traits if one in column) for column in columns))
 
 
 def _scenarios(passed: list[Scenario], results: Results) -> Iterator[str]:

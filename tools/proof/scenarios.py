@@ -36,6 +36,8 @@ TRAITS = {
     "Installers": ("kubeadm", "imitations of kubespray and KubeOne", "kubespray", "KubeOne"),
     "Packages": ("apt", "dnf on Debian", "zypper on Debian", "plain binaries", "the official packages and images"),
 }
+# These have no scenario. docs/reference/tested.md describes the single run with each.
+RUN_ONCE = frozenset({"CRI-O", "Calico", "kubespray"})
 # A scenario has these, unless it declares another trait of the same kind.
 _DEFAULTS = ("Debian 12", "containerd 1.6", "bridge", "iptables", "kubeadm", "apt")
 _TOPOLOGIES = {"1": "one control plane node", "3": "three control plane nodes"}

@@ -36,7 +36,7 @@ def left_behind_lines(plan: Plan) -> Iterator[str]:
 def print_summary(plan: Plan, history: History, *, verbose: bool = False) -> None:
     """Print the summary of a real run. `verbose` adds the times of the nodes, and the add-ons that it did not touch."""
     run = history.journal.run[:8]
-    if verbose and not plan.is_maintenance and (others := list(_not_touched(history.neighbours))):
+    if verbose and not plan.is_maintenance and (others := list(_not_touched(plan, history.neighbours))):
         notify("\n".join(("\nNot upgraded:", *others)))
     print_facts(plan, history, run, f"{plan.cluster.name} is at {plan.cluster.to}", verbose=verbose)
     if not plan.is_maintenance:
@@ -126,9 +126,11 @@ def _finished_rollouts(plan: Plan, history: History) -> str:
     return f" and {part}{several(len(planned), 'group')} of Machines" if planned else ""
 
 
-def _not_touched(neighbours: UnmanagedAddOns | None) -> Iterator[str]:
-    from kubectl_upgrade.report.run_summary import NOT_UPGRADED, other_add_ons
+def _not_touched(plan: Plan, neighbours: UnmanagedAddOns | None) -> Iterator[str]:
+    from kubectl_upgrade.report.run_summary import NOT_UPGRADED, not_managed_by_kubeadm, other_add_ons
 
+    for name, why in not_managed_by_kubeadm(plan):
+        yield f"  {name:<18}{why}"
     if neighbours is None:
         yield f"  {NOT_UPGRADED}: they could not be listed"
         return

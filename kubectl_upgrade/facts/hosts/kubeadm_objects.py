@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
@@ -15,6 +16,9 @@ from kubectl_upgrade.world import Json
 _SYSTEM_MANAGERS = frozenset({"kubeadm", "kube-apiserver", "kube-controller-manager"})
 # their values may be secrets, or are long texts
 _HIDDEN = (".env", ".annotations.", "/data.", ".args", ".command")
+_KUBECONFIG = "configmaps/kube-proxy/data.kubeconfig.conf"
+# a URL without credentials or a path
+_SERVER = re.compile(r"server: https://[\w.:\[\]-]+$", re.MULTILINE)
 
 
 @parser
@@ -45,9 +49,20 @@ def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
 
 
 def _difference(name: str, now: list[str], later: list[str], by: str) -> Difference:
+    if name == _KUBECONFIG and (servers := _only_servers_differ(_plain(now), _plain(later))):
+        return Difference(what=name, now=servers[0], later=servers[1], by=by)
     reveal = not any(part in name for part in _HIDDEN)
     old, new = displayed_values(name, _plain(now), _plain(later), reveal=reveal)
     return Difference(what=name, now=old, later=new, by=by)
+
+
+def _only_servers_differ(now: list[str] | None, later: list[str] | None) -> tuple[str, str] | None:
+    """The `server` lines of two kubeconfigs that are otherwise equal."""
+    old, new = "".join(now or ()), "".join(later or ())
+    first, second = _SERVER.search(old), _SERVER.search(new)
+    if first and second and old.replace(first[0], second[0]).strip() == new.strip():
+        return first[0], second[0]
+    return None
 
 
 def _plain(values: list[str]) -> list[str] | None:

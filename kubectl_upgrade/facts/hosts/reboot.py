@@ -25,6 +25,7 @@ def reboot(lines: Lines) -> Reboot:
         reasons=lines.all("needed"),
         off=tuple(sorted(name for name, unit in units.items() if name.endswith(".service") and _is_off(unit))),
         swaps=() if "masked" in lines.all("swap-target") else (*_fstab_swaps(lines), *_unit_swaps(units)),
+        swapoff_files=lines.all("swapoff"),
         by_hand=lines.all("by-hand"),
         unset=tuple(_unset(lines)),
         boot_mib=int(free) // _KIB_IN_MIB,

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Back up this control plane on the node's own disk, before the upgrade to VERSION (v1.35.4): a snapshot of etcd, /etc/kubernetes,
-# the certificates and the encryption configuration wherever they are, and kubeadm's objects in the API. The backup stays after the run.
+# the certificates, keys and other files that the manifests name, and kubeadm's objects in the API. The backup stays after the run.
 # A line `Not saved: …` names a part that is missing from the backup.
 #
 # VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
@@ -9,7 +9,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include await-etcd etcd-external etcd-member etcd-snapshot etcd-tools image-files on-demand-backups repair-member saved-objects
-include require-space watch
+include named-files require-space watch
 
 # Everything written here holds Secrets.
 umask 077
@@ -147,29 +147,6 @@ save_snapshot() {
     info "snapshot of etcd: hash $(json_number hash "$output"), revision $revision, $keys keys, $(stat -c %s "$partial/etcd.db") bytes"
 }
 
-# Add the API server's encryption configuration to the archive, unless it is already there.
-save_encryption_configuration() {
-    local flag path target file
-    flag=$(manifest_flag kube-apiserver encryption-provider-config)
-    [ -n "$flag" ] || return 0
-    path=$(host_path kube-apiserver "$flag")
-    if [ ! -f "$path" ]; then
-        why="$path is not a file on this node"
-        if [ -z "$path" ]; then
-            why="it is not in a hostPath volume of the API server"
-        fi
-        report_not_saved "the encryption configuration $flag: $why. Save it yourself: the snapshot's Secrets cannot be read without it"
-        return 0
-    fi
-    target=$(readlink -f "$path")
-    # If the file is a symbolic link, save the link too.
-    for file in "$target" "$(readlink -f "${path%/*}/")/${path##*/}"; do
-        tar --list --file "$partial/kubernetes.tar" "${file#/}" >/dev/null 2>&1 ||
-            tar --append --file "$partial/kubernetes.tar" --directory / --numeric-owner "${file#/}" ||
-            fail "cannot archive $file" "$fix_error_above"
-    done
-}
-
 # Save /etc/kubernetes, the kubelet's files that kubeadm changes, and kubeadm's objects in the API. kubeadm's own backups in tmp may
 # be large, and are left out.
 save_files() {
@@ -227,7 +204,10 @@ save_backup() {
         report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
     fi
     save_files
-    save_encryption_configuration
+    archive_named_files "$partial/kubernetes.tar"
+    if etcd_is_external; then
+        info "the backup does not include the external etcd's own configuration, member certificates and CA key"
+    fi
     commit_backup
 }
 

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Restore kubeadm's ConfigMaps and add-ons in the API from BACKUP (1a2b3c4d-v1.37.3).
+# Restore kubeadm's ConfigMaps and add-ons in the API from BACKUP (1a2b3c4d-v1.37.3). An add-on that was disabled in kubeadm-config
+# is not restored, because the upgrade has not changed it.
 
 . "${0%/*}/../lib/action.sh"
-include saved-objects backup-files
+include saved-objects backup-files yaml
 
 # send METHOD URL: send the object without uid and resourceVersion, so that it replaces whatever is there. Sets `code` and `answer`.
 send() {
@@ -11,11 +12,27 @@ send() {
     request_as_admin --request "$1" --header 'Content-Type: application/json' --data-binary "@$extracted/object" "$2"
 }
 
+# saved_setting PATH: print a field of the backup's ClusterConfiguration.
+saved_setting() {
+    sed -n 's,^[^ ]*/configmaps/kubeadm-config ,,p' "$extracted/$objects_file" | yaml_value - data/ClusterConfiguration | yaml_value - "$1"
+}
+
+# was_disabled OBJECT: v1beta3 has no such fields, so kubeadm ignores them there.
+was_disabled() {
+    local add_on
+    case $1 in */coredns) add_on=dns ;; */kube-proxy) add_on=proxy ;; *) return 1 ;; esac
+    [ "$(saved_setting "$add_on/disabled")" = true ] && [ "$(saved_setting apiVersion)" != kubeadm.k8s.io/v1beta3 ]
+}
+
 find_backup "$1"
 extract_backup "./$objects_file"
 await_apiserver
 while read -r path object; do
     name=${path##*/kube-system/}
+    if was_disabled "$name"; then
+        info "not restoring $name: kubeadm does not manage it, so the upgrade has not changed it"
+        continue
+    fi
     send PUT "$server$path"
     # 404 alone might mean that the API server does not know the path yet
     case $code:$name:$answer in

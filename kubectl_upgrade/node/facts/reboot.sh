@@ -1,7 +1,7 @@
 # Whether this node needs a reboot, what a reboot would change, and what else might reboot it. facts/hosts/reboot.py compares the
 # current state with the configuration that the next boot reads.
 
-include common container-runtime free-space kernels kubelet-config names-at-boot reboot-needed
+include common container-runtime free-space kernels kubelet-args kubelet-config names-at-boot reboot-needed
 
 runtime_unit() {
     case $(runtime_endpoint) in
@@ -27,6 +27,15 @@ mounts() {
             echo "by-hand $mount"
         fi
     done
+}
+
+# Print the files that run swapoff at boot. Whether that covers all swap, and happens after swapon, is not known.
+swapoff_files() {
+    grep -lsE '^\s*@reboot\s[^#]*\bswapoff\s' /etc/crontab /etc/cron.d/* /var/spool/cron/root /var/spool/cron/*tabs/root
+    # shellcheck disable=SC2046 # a list of words
+    grep -lsE '^\s*ExecStart(Pre|Post)?\s*=.*\bswapoff\s' /etc/systemd/system/*.wants/*.service /etc/systemd/system/*.requires/*.service \
+        $(kubelet_unit_files)
+    find -L /etc/rc.local /etc/rc.d/rc.local -maxdepth 0 -perm -u+x -exec grep -lE '^[^#]*\bswapoff\s' {} + 2>/dev/null
 }
 
 apt_setting() {
@@ -58,6 +67,7 @@ timeout "$((10 * SLOWNESS))" systemctl show --property=Id,UnitFileState,SourcePa
 echo "swap-target $(systemctl is-enabled swap.target 2>/dev/null </dev/null)"
 # other lines of fstab may have passwords
 grep -Es '^\s*\S+\s+\S+\s+swap\s' /etc/fstab | sed 's/^/fstab /'
+swapoff_files | sed 's/^/swapoff /'
 mounts
 echo "ip-forward $(cat /proc/sys/net/ipv4/ip_forward)"
 grep -s '^br_netfilter ' /proc/modules

@@ -3,11 +3,12 @@
 - kubeadm, kubelet and kubectl are plain binaries in /usr/local/bin. Nothing on a node says where they came from.
 - The kubelet reads its own two files in /etc/kubernetes, and neither of kubeadm's.
 - The kubelet listens on the node's address only.
-- etcd is a systemd service on the control planes, which kubeadm treats as external.
+- etcd is a systemd service on the control planes, which kubeadm treats as external. Its certificates are in a
+  directory that only the user etcd can enter, and with etcd 3.5 its v2 API is enabled.
 - controlPlaneEndpoint is the first control plane, but all clients on nodes connect to localhost. On workers, a
   static pod forwards those connections.
 - Certificates are in /etc/kubernetes/ssl, and the user kube owns /etc/kubernetes.
-- kubeadm does not manage CoreDNS, whose Service is named coredns.
+- kubeadm does not manage CoreDNS, whose Service is named coredns, and whose pods have kubespray's annotation.
 
 Unlike kubespray, the static pod runs socat instead of nginx, and there is no IPVS, node-local DNS or Calico.
 """
@@ -180,6 +181,7 @@ class Kubespray(Layout):
             pair = authority.pair(self.place, name, f"IP:{node.address}", "IP:127.0.0.1")
             self._write(node, f"{ETCD_CERTIFICATES}/{name}.pem", pair.with_suffix(".crt").read_text())
             self._write(node, f"{ETCD_CERTIFICATES}/{name}-key.pem", pair.with_suffix(".key").read_text())
+        self._run(node, f"useradd --system --no-create-home etcd; install -d -m 700 -o etcd {ETCD_CERTIFICATES}")
         tls = {
             "CLIENT_CERT_AUTH": "true",
             "TRUSTED_CA_FILE": f"{ETCD_CERTIFICATES}/ca.pem",
@@ -188,6 +190,8 @@ class Kubespray(Layout):
         }
         settings = {
             "NAME": f"etcd{members.index(node) + 1}",
+            "ENABLE_V2": "true",  # etcd 3.6 only warns about it
+            "SNAPSHOT_COUNT": "100000",
             "DATA_DIR": "/var/lib/etcd",
             "LISTEN_CLIENT_URLS": f"https://{node.address}:2379,https://127.0.0.1:2379",
             "ADVERTISE_CLIENT_URLS": f"https://{node.address}:2379",

@@ -3,13 +3,20 @@
 The DaemonSet kube-proxy is deleted and its ConfigMap remains. The DNS Service is named coredns. kubeadm-config disables
 neither add-on. In place of a CNI plugin that implements Services, each node runs kube-proxy's binary as a systemd
 service under another name.
+
+The nodes run containerd 1.7, which no other layout has.
 """
 
+from pathlib import Path
+
+from tests.lab import like_ubuntu
+from tests.lab.cache import Cache
 from tests.lab.kubeadm import Overrides
 from tests.lab.layouts.base import CLUSTER_DNS, LIMIT, SYSTEM, SYSTEM_APPS, Layout
 from tests.lab.spec import POD_SUBNET, Node
 from tests.lab.until import until
 
+CONTAINERD_MODULE = Path(__file__).parents[1] / "containerd-1.7"
 SERVICE = "service-proxy"
 UNIT = f"""\
 [Service]
@@ -25,6 +32,11 @@ WantedBy=multi-user.target
 
 
 class NoKubeProxy(Layout):
+    @staticmethod
+    def root_file_system(cache: Cache, nodes: Path, /) -> Path:
+        binaries = like_ubuntu.containerd(cache, CONTAINERD_MODULE, "github.com/containerd/containerd")
+        return like_ubuntu.with_containerd(cache, "rootfs-containerd-1.7", nodes, binaries)
+
     def overrides(self, node: Node) -> Overrides:  # noqa: ARG002 - all nodes have the same settings
         return Overrides(kubelet={"clusterDNS": [CLUSTER_DNS]})
 

@@ -1,7 +1,7 @@
 # The quorum guard: would etcd keep its quorum without this node's member? A run checks that before it starts with a node, but
 # hooks, a drain and updates can take an hour, and other members may have failed since. A member whose state is unknown counts as unhealthy.
 
-include etcd-member etcd-services
+include etcd-health etcd-member etcd-services
 
 _unknown_risk="cannot tell whether etcd would keep its quorum without this node"
 _quorum_risk="etcd would lose its quorum without this node"
@@ -27,6 +27,11 @@ _is_only_member() {
     [ "$(query_member "$etcd_url/v3/cluster/member/list" --data '{}' | grep -o '"peerURLs"' | wc -l)" = 1 ]
 }
 
+# _answers URL PATH
+_answers() {
+    if [ "$2" = health ]; then etcd_health "$1" --fail; else query_member "$1/$2"; fi
+}
+
 # missing_for_quorum PATH OWN MEMBER…: print the members that do not answer PATH, if those that answer are not a majority together with
 # this node's OWN member (1, or 0 while it is stopped). At `health` a member answers if it has a leader, at `version` if it runs.
 missing_for_quorum() {
@@ -34,7 +39,7 @@ missing_for_quorum() {
     shift 2
     for other; do
         members=$((members + 1))
-        if [ "${other%%:*}" != unstarted ] && query_member "$other/$path" >/dev/null; then
+        if [ "${other%%:*}" != unstarted ] && _answers "$other" "$path" >/dev/null; then
             answering=$((answering + 1))
         else
             silent="$silent $other"

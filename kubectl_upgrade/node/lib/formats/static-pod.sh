@@ -58,7 +58,12 @@ _certificates_directory() {
 
 # host_path COMPONENT PATH: print where the node stores a path of the container; nothing if it is not in a hostPath volume.
 host_path() {
-    static_pod "$manifests/$1.yaml" "$1" | awk -v path="$2" '
+    static_pod "$manifests/$1.yaml" "$1" | host_path_in_pod "$2"
+}
+
+# host_path_in_pod PATH: the same, for the output of static_pod on stdin.
+host_path_in_pod() {
+    awk -v path="$1" '
         function clean(p) { p = "/" p "/"; gsub(/\/(\.?\/)+/, "/", p); return p }
         { value = $0; sub($1 == "subpath" ? "^[^ ]+ " : "^[^ ]+ [^ ]+ [^ ]+ ", "", value); value = clean(value) }
         $1 == "mount" && index(clean(path), value) == 1 && length(value) > longest {

@@ -1,6 +1,6 @@
 # Host names and name resolution that a boot changes.
 
-include endpoint etcd-external container-runtime kubelet-config static-pod
+include endpoint etcd-external container-runtime crio crio-registries kubelet-config static-pod
 
 # Print the files with cloud-init's configuration. A later one overrides an earlier one.
 cloud_init_files() {
@@ -35,6 +35,22 @@ cloud_init_writes_hosts() {
         cloud_init_setting manage_etc_hosts | grep -Eiq "^ *[\"']?(true|yes|on|1|template)[\"']? *(#.*)?\$"
 }
 
+# Print the runtime's pause image and its mirrors, each starting with its host.
+_runtime_registries() {
+    local socket directory
+    socket=$(runtime_endpoint)
+    case $socket in
+        *crio* | *cri-o*)
+            crio_settings "$socket" | crio_setting pause_image
+            crio_locations | cut -d ' ' -f 2
+            ;;
+        *)
+            containerd_settings | sed -En "s/^ *sandbox(_image)? *= *[\"']//p"
+            hosts_directories | while read -r directory; do cat "$directory"/*/hosts.toml 2>/dev/null; done | sed -En 's,^[^#]*https?://,,p'
+            ;;
+    esac
+}
+
 # Print `PURPOSE HOST` for each host that Kubernetes on this node connects to.
 needed_hosts() {
     local file url
@@ -46,8 +62,7 @@ needed_hosts() {
     etcd_endpoints "$manifests/kube-apiserver.yaml" | while read -r url; do echo "etcd $(host_of "${url#http://}")"; done
     {
         manifest_image kube-apiserver
-        containerd_settings | sed -En "s/^ *sandbox(_image)? *= *[\"']//p"
-        hosts_directories | while read -r file; do cat "$file"/*/hosts.toml 2>/dev/null; done | sed -En 's,^[^#]*https?://,,p'
+        _runtime_registries
     } | sed "s,[:/\"'].*,,; s/^/registry /"
 }
 

@@ -1,25 +1,31 @@
 # Find and switch the apt source that serves Kubernetes. `apt-get --print-uris` interprets both file formats, comments and disabled
 # entries. Needs no lock and no network.
 
-include common probe-cache
+include common minor-in-url probe-cache
 
 # apt_uris FILE: print what `apt-get update` would download for this source file.
 apt_uris() {
     apt-get update --print-uris -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- </dev/null
 }
 
-# urls_in FILE: print `FILE URL MINOR` for each URL with a minor. CRI-O's repositories have Kubernetes' minors too.
+# Print only the URLs in the output of apt_uris.
+_only_urls() {
+    sed -n "s/' .*//; s/ /%20/g; s/^'//p"
+}
+
+# urls_in FILE: print `FILE URL MINOR` for each URL with a minor. URL ends before `1.N`.
 urls_in() {
-    local uris url
+    local uris
     uris=$(apt_uris "$1") || return 1
-    printf '%s\n' "$uris" | sed -n "/cri-o/d; s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9][0-9]*\)/.*#\1 \2#p" | sort -u |
-        while read -r url; do printf '%s %s\n' "$1" "$url"; done
+    printf '%s\n' "$uris" | _only_urls | FILE=$1 awk "$awk_match_minor"'
+        match_minor($0) { print ENVIRON["FILE"], substr($0, 1, RSTART - 1), "v" substr($0, RSTART, RLENGTH) }
+    ' | sort -u
 }
 
 apt_sources() {
     local file
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
-        if grep -qs '/v1\.' "$file"; then
+        if grep -Eiqs '/v1\.|(kubernetes|k8s).*1\.[0-9]' "$file"; then
             urls_in "$file" || return 1
         fi
     done
@@ -35,18 +41,24 @@ retired_apt_sources() {
     done
 }
 
-# _places_of_minors SUFFIX TEXT: print `N URL MINOR` if apt uses the Nth `v1.*` in the text of a source file as the minor of a URL.
+# _places_of_minors SUFFIX TEXT: print `N URL` if apt uses the Nth `1.*` in the text of a source file as the minor of a URL.
 # apt prints URLs in its own spelling, so they cannot be searched for. Instead it reads a copy in which these places are numbered.
 _places_of_minors() (
     local scratch uris
     make_scratch sources
     printf '%s\n' "$2" | awk '{
-        for (line = ""; match($0, /v1\.[0-9]+/); $0 = substr($0, RSTART + RLENGTH))
+        for (line = ""; match($0, /1\.[0-9]+/); $0 = substr($0, RSTART + RLENGTH))
             line = line substr($0, 1, RSTART + RLENGTH - 1) "_place" (++n) "_"
         print line $0
     }' >"$scratch/numbered.$1" && uris=$(apt_uris "$scratch/numbered.$1") || exit 1
-    printf '%s\n' "$uris" | sed -n "s/' .*//; s/ /%20/g; s#^'\(.*/\)\(v1\.[0-9]*\)_place\([0-9]*\)_/.*#\3 \1 \2#p" |
-        sed 's/_place[0-9]*_//g' | sort -u
+    printf '%s\n' "$uris" | _only_urls | awk "$awk_match_minor"'{
+        split("", place)
+        while (match($0, /_place[0-9]+_/)) {
+            place[RSTART] = substr($0, RSTART + 6, RLENGTH - 7)
+            $0 = substr($0, 1, RSTART - 1) substr($0, RSTART + RLENGTH)
+        }
+        if (match_minor($0) && (RSTART + RLENGTH) in place) print place[RSTART + RLENGTH], substr($0, 1, RSTART - 1)
+    }' | sort -u
 )
 
 # apt_with_minor list|sources URL OLD NEW [only]: copy a source file of this format from stdin to stdout, with the minor NEW instead
@@ -56,7 +68,7 @@ apt_with_minor() {
     text=$(cat && echo .)
     text=${text%.}
     places=$(cached "apt-minors-$1-$(printf '%s' "$text" | cksum | tr ' ' -)" _places_of_minors "$1" "$text") || return 1
-    printf '%s' "$text" | PLACES=$places URL=$2 awk -v format="$1" -v old="$3" -v new="$4" -v only="${5-}" '
+    printf '%s' "$text" | PLACES=$places URL=$2 awk -v format="$1" -v old="${3#v}" -v new="${4#v}" -v only="${5-}" '
         function end_entry() { if (wanted || !only) printf "%s", entry; entry = ""; wanted = 0 }
         BEGIN {
             for (i = split(ENVIRON["PLACES"], place, "\n"); i > 0; i--)
@@ -64,7 +76,7 @@ apt_with_minor() {
         }
         {
             line = ""
-            for (rest = $0; match(rest, /v1\.[0-9]+/); rest = substr(rest, RSTART + RLENGTH)) {
+            for (rest = $0; match(rest, /1\.[0-9]+/); rest = substr(rest, RSTART + RLENGTH)) {
                 minor = substr(rest, RSTART, RLENGTH)
                 if ((++n) in used) {
                     if (minor == old) minor = new

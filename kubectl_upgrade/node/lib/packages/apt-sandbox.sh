@@ -26,7 +26,7 @@ create_sandbox() {
         urls_in "$switched" | grep -q " $1\$" ||
             fail "$source_file cannot be switched to $1" "correct the URLs in that file, then apply again"
         # the index of Kubernetes is always downloaded again
-        for file in $(apt_uris "$switched" | grep -F "/$1/" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
+        for file in $(apt_uris "$switched" | grep "[^0-9.]${1#v}[-_/]" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
             find "$run_sandbox/lists" -maxdepth 1 -type f -name "$file*" -delete
         done
     fi

@@ -19,7 +19,7 @@ choose_packages() {
                 continue
                 ;;
         esac
-        require_revision "$package" "$1" "${source_url:+$source_url $2}"
+        require_revision "$package" "$1" "${source_url:+${source_url%v} $2}"
         wanted="$wanted $package=$revision"
     done
     if kubectl_needs_change "$1"; then

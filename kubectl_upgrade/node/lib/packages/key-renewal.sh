@@ -1,7 +1,7 @@
 # Find a later expiry date for a signing key. Every minor has its own repository with a copy of the same key, but the copy of a
 # minor that has reached its end of life is no longer updated. Files are written only to the directory `scratch`.
 
-include openpgp repository-timeout time-limits
+include minor-in-url openpgp repository-timeout time-limits
 
 largest_keyring=65536
 # the same as in model/repository_key.py
@@ -47,7 +47,7 @@ renew_from_other_minors() {
     renewed_from=
     expires_soon "$1.packets" || return 0
     for minor in $(seq "${4#v1.}" $((${4#v1.} + minors_to_search))); do
-        download_key "$2" "$(printf '%s\n' "$3" | sed "s#\(.*\)/v1\.[0-9][0-9]*/#\1/v1.$minor/#")"
+        download_key "$2" "$(url_with_minor "$3" "v1.$minor")"
         case $? in 0) ;; 124) break ;; *) continue ;; esac
         extends_keys "$1.packets" "$key_file.packets" || continue
         add_signatures "$1" "$key_file.packets" || continue

@@ -1,7 +1,7 @@
 # Which package manager owns kubeadm and kubelet on this node, and which of its sources serves Kubernetes.
 # shellcheck disable=SC2034 # not every script uses every variable
 
-include apt-repository common probe-cache rpm-repository
+include apt-repository common minor-in-url probe-cache rpm-repository
 
 kubernetes_packages='kubeadm kubelet kubectl cri-tools kubernetes-cni'
 
@@ -23,7 +23,7 @@ find_family() {
 
 # find_source [v1.N]: find the package source whose URL contains a Kubernetes minor. Sets these, which are empty if there is none:
 #   source_file    the file that defines it
-#   source_url     its URL up to the minor
+#   source_url     its URL up to `1.N`
 #   source_minor   v1.N
 #   source_urls    `FILE URL MINOR` for each URL in use, such as those of mirrors and of the key
 #   source_minors  the minors of all sources, if there are several
@@ -34,6 +34,7 @@ find_source() {
     local sources minor chosen
     source_error="$family cannot read its sources" source_minors=
     source_urls=$(if [ "$family" = apt ]; then cached apt-sources apt_sources; else rpm_sources; fi) || return 1
+    source_urls=$(printf '%s\n' "$source_urls" | _certain_sources)
     sources=$(printf '%s\n' "$source_urls" | cut -d ' ' -f 1,3 | sort -u)
     if [ "$(printf '%s\n' "$sources" | wc -l)" -gt 1 ]; then
         source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"
@@ -49,6 +50,15 @@ find_source() {
     read -r source_file source_url source_minor <<END
 $source_urls
 END
+}
+
+# Filter lines of `FILE URL MINOR`. A name such as kubernetes-1.34 is weaker evidence than a directory v1.34, so it counts only if the node
+# has no other source with a minor. Otherwise its source is used as it is, like a mirror for all minors.
+_certain_sources() {
+    awk '
+        $2 ~ /\/v$/ { certain = certain $0 "\n" }
+        END { if (NR == 1) print; else printf "%s", certain }
+    '
 }
 
 # Print the file that names the repository which pkgs.k8s.io has replaced. Returns 1 if there is none.
@@ -67,16 +77,18 @@ with_minor() {
 }
 
 _rpm_with_minor() {
-    URLS=$source_urls awk -v minor="$1" '
+    URLS=$source_urls awk -v minor="${1#v}" "$awk_match_minor"'
         BEGIN {
             count = split(ENVIRON["URLS"], line, "\n")
-            for (i = 1; i <= count; i++) { split(line[i], part, " "); before[i] = part[2]; old[i] = part[2] part[3] }
+            for (i = 1; i <= count; i++) { split(line[i], part, " "); before[i] = part[2]; old[i] = part[2] substr(part[3], 2) }
         }
         !/^[ \t]*#/ {
             for (i = 1; i <= count; i++) {
                 at = index($0, old[i])
                 rest = substr($0, at + length(old[i]))
-                if (at && rest ~ /^([\/ \t]|$)/) $0 = substr($0, 1, at - 1) before[i] minor rest
+                url = substr($0, at)
+                sub(/[ \t,].*/, "", url)
+                if (at && match_minor(url) && RSTART + RLENGTH == length(old[i]) + 1) $0 = substr($0, 1, at - 1) before[i] minor rest
             }
         }
         { print }
@@ -88,6 +100,6 @@ kubernetes_entries() {
     if [ "$family" = apt ]; then
         apt_with_minor "${source_file##*.}" "$source_url" "$source_minor" "$1" only
     else
-        _rpm_with_minor "$1" | sections_with "$source_url$1"
+        _rpm_with_minor "$1" | sections_with "$source_url${1#v}"
     fi
 }

@@ -1,7 +1,7 @@
 # Verify and renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file, and
 # sets `run_sandbox` to the run's sandbox and `sandbox` to the one in use.
 
-include key-renewal openpgp packages repository-timeout
+include key-renewal minor-in-url openpgp packages repository-timeout
 
 # the fix for a failed download, if an expired or unknown key is its probable cause
 fix_download=
@@ -63,8 +63,8 @@ is_imported() {
 configured_key_url() {
     local file="$UPGRADE_CP_KEEP/source"
     [ -e "$file" ] || file=$source_file
-    awk -v url="$1" '
-        function without_minor(text) { gsub("/v1[.][0-9]+/", "/", text); return text }
+    awk -v url="$1" "$awk_match_minor"'
+        function without_minor(text) { return match_minor(text) ? substr(text, 1, RSTART - 1) substr(text, RSTART + RLENGTH) : text }
         /^[ \t]*[#;]/ { next }
         { sub(/^gpgkey[ \t]*=/, ""); gsub(/[,"]/, " ") }
         { for (i = 1; i <= NF; i++) if (found != url && without_minor($i) == without_minor(url)) found = $i }
@@ -100,10 +100,8 @@ choose_keys() {
         download_key curl_download "$url" || continue
         renewed=$key_file-renewed
         { cp "$key_file" "$renewed" && cp "$key_file.packets" "$renewed.packets"; } || fail_to_write "$renewed"
-        case $url in
-            */v1.[0-9]*/*) published=$url ;;
-            *) published=$(repository_option baseurl "$file" | sed 's#/*$#/repodata/repomd.xml.key#; q') ;;
-        esac
+        published=$(url_with_minor "$url" "$2") ||
+            published=$(repository_option baseurl "$file" | sed 's#/*$#/repodata/repomd.xml.key#; q')
         renew_from_other_minors "$renewed" curl_download "$published" "$2"
         if ! key_expiries "$renewed.packets" | awk -v now="$(date +%s)" '$1 > now { valid = 1 } END { exit !valid }'; then
             [ -n "$fix_download" ] || fix_download="the repository's signing key has expired, and no minor has renewed it: copy \

@@ -2,6 +2,8 @@
 # manager prints a repository's URLs without contacting it.
 # The caller sets `family` to dnf or zypper.
 
+include minor-in-url
+
 repository_files() {
     local configured directory
     if [ "$family" = zypper ]; then
@@ -18,24 +20,25 @@ repository_files() {
 }
 
 # rpm_sources [disabled]: print `FILE URL MINOR` for each URL with a minor, of the enabled or of the disabled repositories. The
-# key's URL counts if it has the same minor as the repository's.
+# key's URL counts if it has the same directory `v1.N` as the repository's.
 rpm_sources() {
     local file
     for file in $(repository_files); do
-        awk -v disabled="${1:+1}" '
-            # the repositories of CRI-O have the minors of Kubernetes too
-            function print_urls(text, wanted,    urls, count, i, minor) {
+        awk -v disabled="${1:+1}" "$awk_match_minor"'
+            function print_urls(text, wanted,    urls, count, i, minor, before) {
                 count = split(text, urls, /[ \t,]+/)
-                for (i = 1; i <= count; i++) if (urls[i] !~ /cri-o/ && match(urls[i] "/", /\/v1\.[0-9]+\//)) {
-                    minor = substr(urls[i], RSTART + 1, RLENGTH - 2)
-                    if (!wanted || minor == wanted) print FILENAME, substr(urls[i], 1, RSTART), (served = minor)
+                for (i = 1; i <= count; i++) if (match_minor(urls[i])) {
+                    before = substr(urls[i], 1, RSTART - 1)
+                    minor = "v" substr(urls[i], RSTART, RLENGTH)
+                    if (!wanted) has_directory = before ~ /\/v$/
+                    if (!wanted || minor == wanted) print FILENAME, before, (served = minor)
                 }
             }
             function print_section() {
                 served = ""
                 if ((value["enabled"] ~ / (0|no|false|off)[ \t]*$/) == disabled + 0)
                     print_urls(value["baseurl"] value["mirrorlist"] value["metalink"])
-                if (served) print_urls(value["gpgkey"], served)
+                if (served && has_directory) print_urls(value["gpgkey"], served)
                 split("", value)
             }
             /^[ \t]*([#;]|$)/ { next }

@@ -97,7 +97,7 @@ create_sandbox() {
         sandbox=$run_sandbox
     fi
     info "fetching the package index of ${source_file:-every repository}${source_file:+ for $1}"
-    refresh_index || fail "cannot download the index of ${source_url:-a repository}${source_url:+$1}" "${fix_download:-$fix_repository}"
+    refresh_index || fail "cannot download the index of ${source_url:-a repository}${source_url:+${1#v}}" "${fix_download:-$fix_repository}"
     indexed=yes
 }
 
@@ -228,6 +228,6 @@ after_switch() {
     sandbox=
     [ -e "$run_sandbox/repos/kubernetes.repo" ] || write_sandbox_source "$run_sandbox" "$source_minor"
     # shellcheck disable=SC2046 # a list of words
-    accept_keys $(sections_with "$source_url$source_minor" <"$source_file" | sed -n 's/^\[\(.*\)\].*/\1/p') ||
+    accept_keys $(sections_with "$source_url${source_minor#v}" <"$source_file" | sed -n 's/^\[\(.*\)\].*/\1/p') ||
         info "$family could not refresh the repository's index, and may ask you to accept its signing key next time"
 }

@@ -1,7 +1,7 @@
 # Why a static pod is down, in the lines of the fact `health`. The caller sets `cri_socket`, and `scratch` to a directory in which
 # the file `journal` has the kubelet's log.
 
-include timed-logs cri local-apiserver blocked-process common component-processes etcd-member static-pod time-limits kubeconfig
+include timed-logs cri local-apiserver blocked-process common component-processes etcd-health etcd-member static-pod time-limits kubeconfig
 
 # print_log KEY LINK
 print_log() {
@@ -19,7 +19,7 @@ responds() {
     case $1 in
         etcd)
             find_member
-            answer=$(etcd_curl "$etcd_url/health")
+            answer=$(etcd_health "$etcd_url")
             case $answer in *'"health":"true"'*) ;; *) return 1 ;; esac
             ;;
         kube-apiserver)

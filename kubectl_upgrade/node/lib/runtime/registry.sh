@@ -1,7 +1,7 @@
-# Request an image's manifest from a registry as this node's containerd would. Nothing is pulled. The caller runs find_runtime, and sets
-# `hosts_roots` to the output of hosts_directories.
+# Request an image's manifest from a registry as this node's container runtime would. Nothing is pulled. The caller runs find_runtime, and
+# sets `hosts_roots` to the output of hosts_directories.
 
-include container-runtime
+include container-runtime crio-registries
 
 # find_hosts_file HOST: set `hosts` to the registry's hosts.toml, and `own_ca` if that has TLS settings. The first directory that
 # exists wins; that of host:5000 may be named host_5000_.
@@ -55,8 +55,8 @@ registry_hosts() {
     ' "$hosts"
 }
 
-# Can the kubelet pull from places that registry_hosts does not list: through an image service, containerd's older mirror
-# configuration, or another runtime?
+# Can the kubelet pull from places that find_manifests does not list: through an image service, containerd's older mirror
+# configuration, or the settings of another runtime, which is not asked for them?
 may_have_other_mirrors() {
     if has_image_service; then
         return 0
@@ -90,23 +90,59 @@ head_manifest() {
     request_manifests "$1" --write-out '\n%{http_code}' ${3:+--header "$3"} "$2" | tr -d '\r'
 }
 
-# manifest_url SERVER REPOSITORY TAG: SERVER is a line of registry_hosts.
-manifest_url() {
-    local namespace="${1##*#}"
-    printf '%s\n' "${1%#*}/${2#*/}/manifests/$3${namespace:+?ns=$namespace}"
+# find_manifests REPOSITORY TAG: set `manifest_urls` to a word `SERVER#PATH` for each place where the runtime looks for this manifest, in
+# order, and `own_ca` if one of them has TLS settings.
+find_manifests() {
+    local hosts=/dev/null server namespace
+    manifest_urls='' own_ca=''
+    case $endpoint in
+        *crio* | *cri-o*)
+            _find_crio_manifests "$1:$2"
+            return
+            ;;
+        *dockerd*) ;; # it does not read containerd's files
+        *) find_hosts_file "${1%%/*}" ;;
+    esac
+    for server in $(registry_hosts "${1%%/*}"); do
+        namespace=${server##*#}
+        manifest_urls="$manifest_urls${server%#*}#${1#*/}/manifests/$2${namespace:+?ns=$namespace} "
+    done
+}
+
+# _find_crio_manifests IMAGE: CRI-O tries an insecure registry with HTTPS first, and then with HTTP.
+_find_crio_manifests() {
+    local source insecure host path
+    while read -r source insecure; do
+        [ -n "$source" ] || continue
+        host=${source%%/*} path=${source#*/}
+        path=${path%:*}/manifests/${path##*:}
+        if [ "$insecure" = true ] || [ -d "/etc/containers/certs.d/$host" ] || [ -d "/etc/docker/certs.d/$host" ]; then
+            own_ca=yes
+        fi
+        if [ "$host" = docker.io ]; then
+            host=registry-1.docker.io
+        fi
+        manifest_urls="${manifest_urls}https://$host/v2#$path "
+        if [ "$insecure" = true ]; then
+            manifest_urls="${manifest_urls}http://$host/v2#$path "
+        fi
+    done <<END
+$(crio_pull_sources "$1")
+END
 }
 
 # public_images FULL_NAME…: print those images of the first one's registry that its first server offers without a token. This is the
 # usual case, and one curl for all loads the system's CAs and connects only once. It gives up early: use registry_has for the rest.
 public_images() {
-    local registry="${1%%/*}" hosts own_ca host image requested=''
-    find_hosts_file "$registry"
-    host=$(registry_hosts "$registry" | head -n 1)
+    local registry="${1%%/*}" manifest_urls own_ca first image requested=''
     for image; do
         shift
         [ "${image%%/*}" = "$registry" ] || continue
+        find_manifests "${image%:*}" "${image##*:}"
+        first=${manifest_urls%%[[:space:]]*}
+        [ -n "$first" ] || continue
         requested="$requested $image"
-        set -- "$@" --output /dev/null "$(manifest_url "$host" "${image%:*}" "${image##*:}")"
+        set -- "$@" --output /dev/null "${first%#*}/${first##*#}"
     done
     request_manifests 1 --no-show-error --fail-early --write-out '%{http_code}\n' "$@" |
         awk -v requested="$requested" 'BEGIN { split(requested, images, " ") } $0 == "200" { print images[NR] }'
@@ -131,14 +167,14 @@ public_token() {
 # `answer` to absent, guarded (it needs credentials, which the runtime may have) or unknown. With FUNCTION, only the servers whose URL
 # it accepts are asked.
 registry_has() {
-    local hosts own_ca codes host url manifest token code result
+    local manifest_urls own_ca codes url manifest token code result
     message=
     codes=
-    find_hosts_file "${1%%/*}"
-    for host in $(registry_hosts "${1%%/*}"); do
-        url=${host%#*}
+    find_manifests "$1" "$2"
+    for manifest in $manifest_urls; do
+        url=${manifest%#*}
         "${4:-true}" "$url" || continue
-        manifest=$(manifest_url "$host" "$1" "$2")
+        manifest=$url/${manifest##*#}
         answer=$(head_manifest "$3" "$manifest")
         if [ "${answer##*[!0-9]}" = 401 ]; then
             token=$(public_token "$3")

@@ -1,0 +1,18 @@
+"""The components that kubeadm usually upgrades, but does not manage in a particular cluster."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+
+
+def unmanaged_components(config: ClusterConfiguration | KubeadmConfig) -> dict[str, str]:
+    """Each such component, with the field of kubeadm-config that says so."""
+    found = {}
+    if config.etcd == "external":
+        found["etcd"] = "etcd.external"
+    if config.dns_disabled:
+        found["CoreDNS"] = "dns.disabled"
+    if config.proxy_disabled:
+        found["kube-proxy"] = "proxy.disabled"
+    return found
