@@ -211,7 +211,7 @@ async def test_a_setting_that_kubeadm_has_given_up_on_is_corrected_as_advised(no
 @pytest.mark.parametrize("witness", ["kubelet", "availability probe"])
 async def test_a_webhook_that_fails_after_a_reboot_is_named_with_a_way_out(witness):
     operator = Operator(sample(1, 1))
-    model, node = operator.model, operator.model.nodes["cp1"]
+    model, node = operator.model, operator.model.nodes["w1"]
     options = Options(
         availability_probe=witness != "kubelet", same_version=True, maintenance=Maintenance(reboot="always")
     )
@@ -223,7 +223,7 @@ async def test_a_webhook_that_fails_after_a_reboot_is_named_with_a_way_out(witne
         if witness == "kubelet":
             node.kubelet.rejection = f'failed calling webhook "{NAME}": connection refused'
 
-    when_step_begins(operator, "cp1", "wait-machine", deadlock)
+    when_step_begins(operator, "w1", "wait-machine", deadlock)
     error = await stop(operator, plan)
     assert NAME not in error.message
     assert lines_with(str(error), witness, NAME)

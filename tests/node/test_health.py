@@ -86,19 +86,21 @@ ROUTINE = (
 
 def test_a_recent_rejection_of_the_kubelet_is_quoted_but_breaks_no_link(node):
     node.program("systemctl", SYSTEMCTL)
-    for line, age, quoted in ((TOKEN, 60, WEBHOOK), (STATUS, 5, WEBHOOK), (TOKEN, 200, "")):
+    for line, age, quoted in ((TOKEN, 0, WEBHOOK), (STATUS, 5, WEBHOOK), (TOKEN, 200, "")):
         logged = int(node.must("date +%s")) - age
         node.write("/journal", "".join(f"{logged}.000000 cp1 kubelet[8]: {one}\n" for one in (line, ROUTINE)))
         health = node.fact("health")
         assert rejected_request("cp1", health).partition(" ago: ")[2] == quoted
-        assert first_cause("cp1", health) is None
+        assert {one.link for one in health.failures} <= {"endpoint", "node"}  # this node has no API server
 
 
 def test_a_sandbox_that_crio_cannot_create(node):
     logged = int(node.must("date +%s")) + 60  # still recent on a slow machine
     lines = real_output("kubelet-journal").splitlines()
     node.write("/journal", "".join(f"{logged}.000000 cp1 kubelet[8]: {line}\n" for line in lines))
-    found = cause(node)
+    node.program("systemctl", SYSTEMCTL)
+    health = node.fact("health")
+    found = first_cause("cp1", replace(health, failures=health.failures[-1:]))
     assert (found.state, "/var/lib/calico/nodename" in found.message) == ("no-sandbox", True)
 
 
