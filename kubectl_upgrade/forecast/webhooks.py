@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubectl_upgrade.facts.admission import read_required_webhooks
-from kubectl_upgrade.facts.webhook_servers import read_served_webhooks
+from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.forecast.result import Effect, Forecast
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.webhooks import Need
@@ -25,7 +25,7 @@ async def with_webhook_deadlocks(forecast: Forecast, cluster: Cluster) -> Foreca
     if not down:
         return forecast
     deadlocked = {}
-    for webhook in await read_served_webhooks(cluster, await read_required_webhooks(cluster)):
+    for webhook in await read_served_webhooks(WebhookReader(cluster), await read_required_webhooks(cluster)):
         if isinstance(webhook.pods, Unknown) or not any(map(webhook.intercepts.get, _FATAL)):
             continue
         first, *others = {pod.workload for pod in webhook.pods}
