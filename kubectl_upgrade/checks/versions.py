@@ -61,7 +61,7 @@ def known_minor(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     )
 
 
-@Check(levels=(Level.BLOCKER,), only_upgrades=True)
+@Check(levels=(Level.BLOCKER, Level.WARN), only_upgrades=True)
 def known_bad_patch(_: Facts, context: CheckContext) -> Iterator[Finding]:
     """Neither the target nor an intermediate version is a patch release with a known serious bug.
 
@@ -75,7 +75,8 @@ def known_bad_patch(_: Facts, context: CheckContext) -> Iterator[Finding]:
             continue
         for bad in rules.bad_patches:
             if bad.version == version:
-                yield Finding(Level.BLOCKER, f"{version} has a known defect: {bad.why}", fix=f"{bad.fix}; {bad.source}")
+                level = Level.WARN if bad.found_by_trial else Level.BLOCKER
+                yield Finding(level, f"{version} has a known defect: {bad.why}", fix=f"{bad.fix}; {bad.source}")
 
 
 @Check(

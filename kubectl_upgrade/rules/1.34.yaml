@@ -35,10 +35,12 @@ badPatches:
   why: &why its kubeadm fails on a worker whose Node name differs from its hostname
   fix: &fix go to v1.34.2 or later
   source: &node-name https://github.com/kubernetes/kubeadm/issues/3244
+  foundByTrial: true
 - version: v1.34.1
   why: *why
   fix: *fix
   source: *node-name
+  foundByTrial: true
 
 containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it

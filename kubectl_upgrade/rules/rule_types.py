@@ -191,6 +191,8 @@ class BadPatch:
     why: Words
     fix: Words
     source: Source
+    found_by_trial: bool = False
+    """it affects only some clusters, on which a trial fails before any change. The check then only warns"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -127,6 +127,11 @@ def test_an_unreadable_component_version_is_reported() -> None:
     assert len(found) == 3
 
 
+def test_a_defect_that_a_trial_would_find_only_warns() -> None:
+    (found,) = findings_of(sample_facts(version="v1.33.4"), "known-bad-patch", "v1.34.1")
+    assert found.level.value == "warn"
+
+
 def test_a_known_bad_release_blocks() -> None:
     facts = sample_facts()
     (found,) = findings_of(facts, "known-bad-patch", "v1.35.0")
