@@ -1,11 +1,13 @@
 """What the users of kubespray are told before an upgrade, and what its report lists as not upgraded."""
 
+import asyncio
 import json
 from dataclasses import replace
 
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import record_lines
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
+from kubectl_upgrade.simulation.rollouts import deployment_changed
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.checks import findings_of, with_add_ons
@@ -35,12 +37,14 @@ def test_other_clusters_and_plans_for_the_remaining_workers_get_no_advice():
 
 
 async def test_the_plan_and_the_report_name_what_is_left_to_kubespray():
-    model = sample(1, 0, "v1.34.4")
+    model = sample(1, 2, "v1.34.4")
     model.configuration.dns_disabled = True
     model.publish_configuration()
     dns = model.store.find(DEPLOYMENTS, "coredns", "kube-system")
     dns["spec"]["template"].setdefault("metadata", {})["annotations"] = {"createdby": "kubespray"}
     model.store.touch(dns)
+    deployment_changed(model, dns)
+    await asyncio.sleep(120)
     operator = Operator(model)
     plan = await operator.plan("v1.35.3")
     assert {one.check for one in plan.preflight if "kubespray" in one.fix} == {"installer", "packages-offered"}
