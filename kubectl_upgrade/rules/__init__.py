@@ -45,9 +45,11 @@ def images_with(version: Version) -> ImagesRule | None:
 
 
 def known_defect(version: Version) -> BadPatch | None:
-    """Why this release breaks clusters; None unless it is known to."""
+    """Why this release breaks clusters; None unless it is known to, or if a trial prevents that."""
     rules = rules_for(version)
-    return next((bad for bad in rules.bad_patches if bad.version == version), None) if rules else None
+    if rules is None:
+        return None
+    return next((bad for bad in rules.bad_patches if bad.version == version and not bad.found_by_trial), None)
 
 
 def rules_between(current: Version, target: Version) -> tuple[Rules, ...]:
