@@ -51,7 +51,7 @@ _IN_DOUBLE_QUOTES = r"(?!\*\*\*)(?:[^\n\"\\]|(?P=escape){2}\\[\"\\]|\\++(?!\"))+
 _DOUBLE_QUOTE = r"(?P<escape>\\{0,7})\""
 _ANY_QUOTE = r"(?:\\{0,7}\"|')"
 
-_NAME = rf"(?:{_CREDENTIAL}|_pass|_pwd|(?-i:SECRET))(?<!NOPASSWD)"
+_NAME = rf"(?:{_CREDENTIAL}|_pass|_pwd|(?-i:SECRET))(?<!NOPASSWD)(?<!/passwd)"
 _NAME_ENDS = ("password", "passwd", "passphrase", "_pass", "_pwd", "token", "secret", "key")
 _FIELD_HINTS = tuple(f"{end}: " for end in _NAME_ENDS)
 _FLAG_NAME = r"--(?:[a-z]{1,20}-){0,3}(?:token|password|passphrase|client-secret|(?:api|access|secret|certificate)-key)"
