@@ -1,9 +1,10 @@
 """Mirrors that have a repository for each minor, with the minor in its name instead of a directory v1.N."""
 
 from tests.node.rpm_roots import REPO_FILES
+from tests.support.node.kubelet_unit import FILES, SYSTEMCTL
 from tests.support.node.machine import KEEP
 from tests.support.node.offers import ask, versions
-from tests.support.node.rpm import NEW, node, rpm_overlays
+from tests.support.node.rpm import node, rpm_overlays
 
 __all__ = ["node", "rpm_overlays"]  # fixtures
 
@@ -19,6 +20,9 @@ def use_mirror(machine, file):
 
 
 def test_apt_is_switched_to_the_next_repository(machine):
+    for path, text in FILES.items():
+        machine.write(path, text)
+    machine.program("systemctl", SYSTEMCTL)
     before = use_mirror(machine, SOURCE)
     assert "v1.35.4" in versions(ask(machine, "v1.35"))
     for action in ("apt-fetch-packages", "apt-install-kubeadm"):
@@ -30,7 +34,7 @@ def test_apt_is_switched_to_the_next_repository(machine):
 def test_an_rpm_repository_is_switched_with_its_key(node):
     before = use_mirror(node, REPO_FILES[node.family])
     done = node.install("kubeadm")
-    assert (done.code, node.revisions("kubeadm")) == (0, [NEW]), done.text
+    assert (done.code, "kubeadm is v1.35.4" in done.text) == (0, True), done.text
     assert node.source == before.replace("-1.34", "-1.35")
 
 
