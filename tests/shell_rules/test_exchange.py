@@ -148,6 +148,11 @@ def test_the_kubelet_does_not_start_until_the_undo_has_succeeded(shell, failing)
     assert shell.files("/node") == OLD
 
 
+def test_an_undo_whose_end_is_not_on_disk_has_failed(shell):
+    shell.run(EXCHANGED)
+    assert shell.run(HOOK, f"sync -d {EXCHANGE}").code == 1
+
+
 def test_a_file_that_stays_is_restored_only_on_request(shell):
     shell.run(EXCHANGED)
     shell.spy("sed")

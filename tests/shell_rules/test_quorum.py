@@ -5,10 +5,11 @@ import pytest
 STACKED = """
 find_member() { etcd_url=https://up-own; }
 etcdctl() { cat /members; record etcdctl; }
+etcd_health() { [ "${2-}" != --fail ] || case $1 in *leaderless) false ;; *) query_member "$1" ;; esac; }
 query_member() {
     case $1 in
         https://up-own/v3/cluster/member/list) cat /local-state 2>/dev/null ;;
-        *down* | *leaderless/health) return 1 ;;
+        *down*) return 1 ;;
         *electing*) [ "$clock" -gt 0 ] ;;
     esac
 }
