@@ -135,16 +135,11 @@ run_components() {
     } | save_state "tried-$version${emulated:+-as-$emulated}"
 }
 
-# The watch cache would load all objects at once, which takes several times the size of the database.
-start_apiserver() {
-    start_component kube-apiserver --watch-cache=false
-    await_component kube-apiserver apiserver_is_ready
-}
-
 start_apiserver_on_less_data() {
     remove_from_copy secrets replicasets controllerrevisions jobs endpointslices
     remove_application_pods
-    start_apiserver
+    start_component kube-apiserver --watch-cache=false
+    await_component kube-apiserver apiserver_is_ready
 }
 
 # This is the only flag that an API server without a watch cache does not validate, so try it with a cache but without objects.
@@ -159,12 +154,13 @@ try_watch_cache_sizes() {
 # read_all_objects REVISION: afterwards, the API server is ready for the other components.
 read_all_objects() {
     [ -z "$backup" ] || start_current_apiserver
-    start_apiserver
+    start_apiserver_on_all_data kube-apiserver
+    await_component kube-apiserver apiserver_is_ready
     [ -z "$backup" ] || await_component kube-apiserver-today current_apiserver_is_ready
     read_objects
     [ -z "$backup" ] || check_losses "$1"
     # The controller manager and the scheduler would each load the objects again. With little data, that costs less than a restart.
-    if [ "$UPGRADE_CP_DATABASE" -gt 32 ]; then
+    if has_much_data; then
         kill_component kube-apiserver
         start_apiserver_on_less_data
     fi

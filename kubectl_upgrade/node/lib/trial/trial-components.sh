@@ -73,6 +73,31 @@ start_component() {
     echo "$!" >"$trial_dir/$component/pid"
 }
 
+# component_help COMPONENT: print its --help.
+component_help() {
+    env -i "PATH=$(pod_search_path "$1")" chroot "$trial_dir/$1/root" \
+        "$(sed -n 's/^word //p' "$trial_dir/$1/pod" | head -n 1)" --help </dev/null
+}
+
+has_much_data() {
+    [ "$UPGRADE_CP_DATABASE" -gt 32 ]
+}
+
+# start_apiserver_on_all_data COMPONENT: the watch cache would load all objects at once, which takes several times the size of the
+# database. So would the API server's own informers with WatchListClient; without it, they list in pages.
+start_apiserver_on_all_data() {
+    local prefix=''
+    if has_much_data && component_help "$1" | grep -Fq 'WatchListClient=true|false (BETA - default=true)'; then
+        # All feature gates must be spelled alike.
+        if grep -Eq '^word (.*[=, ])?kube: *[A-Za-z0-9]+ *=' "$trial_dir/$1/pod"; then
+            prefix=kube:
+        fi
+        start_component "$1" --watch-cache=false "--feature-gates=${prefix}WatchListClient=false"
+    else
+        start_component "$1" --watch-cache=false
+    fi
+}
+
 # kill_component COMPONENT
 kill_component() {
     memory_mib >/dev/null

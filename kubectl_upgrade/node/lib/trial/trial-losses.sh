@@ -13,12 +13,11 @@ current_port=16443
 start_current_apiserver() {
     local inside plugins
     inside=$trial_dir/kube-apiserver-today
-    plugins=$(env -i "PATH=$(pod_search_path kube-apiserver-today)" chroot "$inside/root" \
-        "$(sed -n 's/^word //p' "$inside/pod" | head -n 1)" --help </dev/null |
+    plugins=$(component_help kube-apiserver-today |
         tr '\n' ' ' | sed -n 's/.*although they are in the default enabled plugins list (\([^)]*\)).*/\1/p' | tr -d ' ')
-    sed -i '/^word --\(secure-port\|watch-cache\|\(enable\|disable\)-admission-plugins\)=/d' "$inside/pod"
-    printf 'word --%s\n' "secure-port=$current_port" watch-cache=false "disable-admission-plugins=$plugins" >>"$inside/pod"
-    start_component kube-apiserver-today
+    sed -i '/^word --\(secure-port\|\(enable\|disable\)-admission-plugins\)=/d' "$inside/pod"
+    printf 'word --%s\n' "secure-port=$current_port" "disable-admission-plugins=$plugins" >>"$inside/pod"
+    start_apiserver_on_all_data kube-apiserver-today
     current_url=${url%:*}:$current_port
 }
 
