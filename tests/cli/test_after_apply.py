@@ -81,7 +81,7 @@ def test_a_pause_an_upgrade_a_repetition_and_an_unreachable_cluster(tmp_path):
         fleet.add("eu-1", "canary")
         words = ("apply", fleet.plan_of("eu-1"), "--context=eu-1", "--yes", "--campaign=c", f"--hooks={hooks}")
         assert fleet.run(*words).returncode == 8
-        approval = calls(hooks)[0]["SUMMARY"].split()[-1]
+        approval = calls(hooks)[0]["SUMMARY"].rpartition("--approve ")[2].split()[0]
         assert fleet.run(*words, "--approve", approval).returncode == 0
         assert fleet.run(*words).returncode == 0
         fleet.add("eu-2")

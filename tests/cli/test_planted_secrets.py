@@ -108,4 +108,4 @@ def test_nothing_that_a_failed_upgrade_prints_or_saves_has_a_secret(tmp_path, mo
     diagnostics = next(name for name in outputs if name.endswith("kubeadm-apply.txt"))
     reached = ("plan", plan.name, "differences", "apply", "review", "report", "output", "journal.jsonl", diagnostics)
     assert [name for name in (*reached, "hook-environment") if "host.example.org" not in outputs[name]] == []
-    assert "--proxy-url 'https://***@host.example.org:3128'" in " ".join(outputs["apply"].split())
+    assert "--proxy-url https://USER:PASSWORD@host.example.org:3128" in " ".join(outputs["apply"].split())
