@@ -128,7 +128,7 @@ fcntl.lockf(f, fcntl.LOCK_EX)
 print(flush=True)
 while subprocess.run(["pgrep", "-f", "^apt-get .*install"], stdout=subprocess.DEVNULL).returncode:
     time.sleep(0.1)
-time.sleep(3)  # it has to find the lock taken, on a slow machine too
+time.sleep(6)  # it has to find the lock taken, on a slow machine too
 """
 
 

@@ -41,7 +41,7 @@ class Reader:
     def soaked_pods(self):
         """How many application pods the run's only soak has exercised."""
         ((stage, pods),) = re.findall(r"([\w-]+): the soak has exercised (\w+)", self.printed["apply"])
-        assert stage == "web-canary"
+        assert stage in {"web-canary", "canary"}  # the stage has no prefix if all workers are in one pool
         return 0 if pods == "no" else int(pods)
 
     def assert_clean_result(self, skipped=()):
@@ -50,7 +50,7 @@ class Reader:
         last = self.printed["apply"].splitlines()[-1]
         assert "as healthy as before" in last, last
         report = (self.repository.files / "upgrade-report.html").read_text()
-        assert "web-canary" in report
+        assert "canary" in report
         attention = report.partition("Needs attention")[2].partition("</section>")[0]
         assert re.findall(r"<(?:li|p)\b[^>]*>(\S+)", attention) == list(skipped), attention
 
