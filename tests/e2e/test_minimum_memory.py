@@ -1,6 +1,9 @@
-"""The upgrade of a single control plane node with 2 GiB of memory, which is kubeadm's minimum."""
+"""A single control plane node with 2 GiB of memory, which is kubeadm's minimum, and at times a nearly full disk."""
 
 from __future__ import annotations
+
+import time
+from contextlib import contextmanager
 
 import pytest
 
@@ -12,6 +15,7 @@ from tests.e2e.support.hops import versions
 from tests.e2e.support.operator import WAIVER, Operator
 from tests.e2e.support.trial_processes import watching_trials
 from tests.lab.lab import NODES
+from tests.lab.until import until
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
@@ -21,12 +25,42 @@ SCENARIO = {
 }
 
 MEMORY_MIB = 2048
+# the kubelet's default for imagefs.available
+THRESHOLD = 0.15
 
 
 @pytest.fixture(scope="module")
 def lab():
     with new_cluster("kubeadm's minimum of memory", 1, 0, memory_mib=MEMORY_MIB, **DOWNLOADED_HOP) as cluster:
         yield cluster
+
+
+@contextmanager
+def disk_near_threshold(lab, mib_above):
+    """Fill the disk until its free space is this far above the kubelet's eviction threshold."""
+    size, free = map(int, lab.run("cp1", "sync -f /var/lib; df -B1 --output=size,avail /var/lib").out.split()[2:])
+    lab.run("cp1", f"fallocate -l {free - int(size * THRESHOLD) - mib_above * 2**20} /var/lib/ballast")
+    try:
+        yield
+    finally:
+        lab.run("cp1", "rm /var/lib/ballast; sync -f /var/lib")
+
+
+def disk_pressure(lab):
+    conditions = lab.api.get(f"{NODES}/cp1")["status"]["conditions"]
+    return next(one["status"] for one in conditions if one["type"] == "DiskPressure") == "True"
+
+
+def test_downloads_stop_before_the_kubelet_reports_disk_pressure(lab, tmp_path):
+    operator = Operator(lab, tmp_path / "state")
+    plan = operator.plan(tmp_path / "p.yaml", *WAIVER)
+    with disk_near_threshold(lab, 450):
+        blocked = operator.plan(tmp_path / "blocked.yaml", *WAIVER, code=4)
+        assert "eviction threshold" in " ".join(blocked.read_text().split())
+        stopped = operator.run("prepare", str(plan), code=5)
+        assert "more are needed to prevent evictions" in " ".join(stopped.stderr.split())
+        time.sleep(30)  # the kubelet measures every 10 s, and reports every 10 s
+        assert not disk_pressure(lab)
 
 
 def test_a_node_with_2_gib_is_upgraded(lab, tmp_path):
@@ -44,3 +78,9 @@ def test_a_node_with_2_gib_is_upgraded(lab, tmp_path):
 
     assert versions(lab) == {str(max(lab.spec.versions))}
     assert_clean(lab)
+
+
+def test_the_kubelet_does_report_disk_pressure_below_that_threshold(lab):
+    """The control of the first test. It comes last, because the condition lasts five minutes."""
+    with disk_near_threshold(lab, -100):
+        until("DiskPressure on cp1", 90, lambda: "" if disk_pressure(lab) else "it is False")
