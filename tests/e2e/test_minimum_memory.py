@@ -59,7 +59,7 @@ def test_downloads_stop_before_the_kubelet_reports_disk_pressure(lab, tmp_path):
         assert "eviction threshold" in " ".join(blocked.read_text().split())
         stopped = operator.run("prepare", str(plan), code=5)
         assert "more are needed to prevent evictions" in " ".join(stopped.stderr.split())
-        time.sleep(30)  # the kubelet measures every 10 s, and reports every 10 s
+        time.sleep(30)  # noqa: TID251 - the kubelet measures every 10 s, and reports every 10 s
         assert not disk_pressure(lab)
 
 
