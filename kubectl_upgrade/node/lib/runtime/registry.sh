@@ -120,7 +120,7 @@ _find_crio_manifests() {
             own_ca=yes
         fi
         if [ "$host" = docker.io ]; then
-            host=registry-1.docker.io
+            host='registry-1.docker.io'
         fi
         manifest_urls="${manifest_urls}https://$host/v2#$path "
         if [ "$insecure" = true ]; then
