@@ -38,6 +38,28 @@ def test_an_rpm_repository_is_switched_with_its_key(node):
     assert node.source == before.replace("-1.34", "-1.35")
 
 
+def test_an_apt_mirror_of_all_minors_is_not_switched_whatever_its_name(machine):
+    source = "deb [trusted=yes] file:/kubernetes-1.28 ./\n"
+    machine.write(SOURCE, source, 0o644)
+    machine.must(
+        "mkdir /kubernetes-1.28 && cd /kubernetes-1.28 && cp /repo/core:/stable:/v1.3[45]/deb/*.deb . &&"
+        "dpkg-scanpackages --multiversion . >Packages 2>/dev/null && apt-get -qq update"
+    )
+    assert "v1.35.4" in versions(ask(machine, "v1.35"))
+    machine.must(f"{PREAMBLE}; include apt repository-switch; switch_repository v1.35")
+    assert machine.file(SOURCE).read_text() == source
+
+
+def test_an_rpm_mirror_of_all_minors_is_not_switched_whatever_its_name(node):
+    source = "[all]\nname=all\nbaseurl=file:///kubernetes-1.34\ngpgcheck=0\n"
+    node.file(REPO_FILES[node.family]).write_text(source)
+    node.must("mkdir /kubernetes-1.34 && cp /repo/core:/stable:/v1.3[45]/rpm/*/*.rpm /kubernetes-1.34")
+    node.must("createrepo_c -q /kubernetes-1.34")
+    node.must("dnf makecache" if node.family == "dnf" else "zypper --non-interactive refresh")
+    done = node.install("kubeadm")
+    assert (done.code, node.source) == (0, source), done.text
+
+
 def test_the_key_of_the_next_repository_is_not_taken_for_the_configured_one(bare):
     bare.write("/k8s.repo", "gpgkey=file:///kubernetes-1.34/key\n")
     script = f"{PREAMBLE}; include rpm-key; source_file=/k8s.repo; configured_key_url file:///kubernetes-1.35/key"

@@ -35,6 +35,9 @@ find_source() {
     source_error="$family cannot read its sources" source_minors=
     source_urls=$(if [ "$family" = apt ]; then cached apt-sources apt_sources; else rpm_sources; fi) || return 1
     source_urls=$(printf '%s\n' "$source_urls" | _certain_sources)
+    if _name_is_misleading; then
+        source_urls=
+    fi
     sources=$(printf '%s\n' "$source_urls" | cut -d ' ' -f 1,3 | sort -u)
     if [ "$(printf '%s\n' "$sources" | wc -l)" -gt 1 ]; then
         source_error="several $family sources serve Kubernetes, keep one of them: $(printf '%s' "$sources" | tr '\n' ' ')"
@@ -59,6 +62,38 @@ _certain_sources() {
         $2 ~ /\/v$/ { certain = certain $0 "\n" }
         END { if (NR == 1) print; else printf "%s", certain }
     '
+}
+
+# Is the source named like kubernetes-1.28, although its cached index has kubeadm of another minor? Then it is a mirror for all minors.
+_name_is_misleading() {
+    local file url minor minors
+    read -r file url minor <<END
+$source_urls
+END
+    case $url in '' | */v) return 1 ;; esac
+    minors=$(cached kubeadm-versions _cached_kubeadm_versions "$file" "$url" "${minor#v}" | grep -Eo '^1\.[0-9]+' | sort -u)
+    # after a switch, zypper lists the index of the previous URL until it is refreshed
+    [ "$family" != zypper ] || [ "$(printf '%s\n' "$minors" | wc -l)" -gt 1 ] || return 1
+    [ -n "$minors" ] && [ "$minors" != "${minor#v}" ]
+}
+
+# _cached_kubeadm_versions FILE URL 1.N: print them for that source, without using the network.
+_cached_kubeadm_versions() {
+    local repository
+    repository=$(sections_with "$2$3" <"$1" | sed -n '1s/^\[\(.*\)\].*/\1/p')
+    case $family in
+        apt)
+            apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- \
+                madison kubeadm | awk -F ' *[|] *' -v minor="$3" 'index($3, minor) { print $2 }'
+            ;;
+        dnf)
+            dnf --cacheonly --quiet '--setopt=disable_excludes=all,*' "--repo=$repository" repoquery --queryformat '%{version}\n' kubeadm
+            ;;
+        zypper)
+            ZYPP_READONLY_HACK=1 zypper --non-interactive --no-refresh --xmlout search --details --match-exact --repo "$repository" kubeadm |
+                sed -n 's/^<solvable .* edition="\([^"]*\)".*/\1/p'
+            ;;
+    esac 2>/dev/null </dev/null
 }
 
 # Print the file that names the repository which pkgs.k8s.io has replaced. Returns 1 if there is none.
