@@ -244,12 +244,14 @@ def _failures(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
     for subject, failures in after.failures.items():
         new = failures - before.failures.get(subject, frozenset())
         earlier, state = before.states.get(subject, State()), after.states.get(subject, State())
-        if state.failing and (new or earlier.failing):
+        outcome = min((after.outcomes[one] for one in new), default=None)
+        is_first_retry = outcome is Outcome.RETRYING and not earlier.failing
+        if state.failing and (new or earlier.failing) and not is_first_retry:
             never_recovered = earlier.failing and state.last_success in {0, earlier.last_success}
             section = _broken(is_new=bool(new) and not never_recovered)
             yield _Finding(subject, "has not succeeded since its last Job failed", section, _Rank.JOB)
-        elif new:
-            text, section = _FAILURES[min(after.outcomes[one] for one in new)]
+        elif outcome:
+            text, section = _FAILURES[outcome]
             yield _Finding(subject, text, section, _Rank.JOB)
 
 

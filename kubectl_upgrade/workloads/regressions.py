@@ -95,6 +95,10 @@ class Regression:
         return self.missing - self.redeployed - self.unrelated
 
     @property
+    def is_crash_looping(self) -> bool:
+        return bool(self.pod and self.pod.crash_looping)
+
+    @property
     def is_ours(self) -> bool:
         """Whether it has no excuse."""
         return self.owed > 0 and not self.ignored

@@ -99,11 +99,7 @@ def failures(pods: Sequence[Pod], jobs: Sequence[Job], since: float, now: float)
 
     `since`: when the earlier snapshot was taken.
     """
-    cron_jobs = cron_job_states(jobs)
-    for job in jobs:
-        if job.result == "Failed":
-            has_recovered = job.workload in cron_jobs and not cron_jobs[job.workload].failing
-            yield Failure(job.workload, job.checksum, Outcome.RECOVERED if has_recovered else Outcome.FAILED)
+    yield from _failed_jobs(jobs)
     unfinished = {one.job: one.workload for one in jobs if not one.result}
     owned: defaultdict[Workload, list[Pod]] = defaultdict(list)
     for pod in pods:
@@ -113,6 +109,31 @@ def failures(pods: Sequence[Pod], jobs: Sequence[Job], since: float, now: float)
             for pod, outcome in _retries(own, now, of_job=workload.kind == JOB):
                 yield Failure(unfinished.get(workload, workload), checksum(pod.replica.uid), outcome)
     yield from _without_controller([one for one in pods if one.replica.workload.kind == POD], since)
+
+
+def _failed_jobs(jobs: Sequence[Job]) -> Iterator[Failure]:
+    """Only a later Job of the same CronJob makes up for one."""
+    histories: defaultdict[Workload, list[Job]] = defaultdict(list)
+    for job in sorted(jobs, key=lambda one: one.created):
+        histories[job.workload].append(job)
+    for history in histories.values():
+        outcome = Outcome.RETRYING if _is_first_retry(history) else Outcome.FAILED
+        for job in reversed(history):
+            if job.result == "Complete":
+                outcome = Outcome.RECOVERED
+            elif job.result == "Failed":
+                yield Failure(job.workload, job.checksum, outcome)
+
+
+def _is_first_retry(history: Sequence[Job]) -> bool:
+    """Whether a CronJob's next Job is running after a single failure.
+
+    By default, only the last failed Job is kept. Earlier ones leave a gap after the last success.
+    """
+    if [one.result for one in history[-3:]] != ["Complete", "Failed", ""]:
+        return False
+    succeeded, failed, running = (one.created for one in history[-3:])
+    return failed - succeeded < 1.5 * (running - failed)
 
 
 def _has_failed(pod: Pod) -> bool:

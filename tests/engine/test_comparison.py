@@ -144,6 +144,19 @@ async def test_the_jobs_of_a_cron_job_are_compared(earlier, later, worse, still)
     assert (names(found.worse), names(found.still_unhealthy)) == (name * worse, name * still)
 
 
+@pytest.mark.parametrize(("deleted_failures", "section"), [(0, "starting"), (1, "worse")])
+async def test_a_cron_job_that_is_running_again_is_worse_only_after_several_failures(deleted_failures, section):
+    model = small().model
+
+    def run_jobs():
+        for result, minutes_ago in (("Complete", 2 + deleted_failures), ("Failed", 1), ("Running", 0)):
+            job = end_job(model, f"sync-{minutes_ago}", result, "sync")
+            job["metadata"]["creationTimestamp"] = timestamp(model, 60 * minutes_ago)
+        job["status"] = {"active": 1}
+
+    assert names(getattr(await compare_around(model, run_jobs), section)) == ["CronJob shop/sync"]
+
+
 async def test_a_failed_pod_without_a_controller_is_worse():
     model = small().model
     pod = add_pod(model, "runner", "w1", restartPolicy="Never")

@@ -250,6 +250,16 @@ async def test_an_unrelated_failure_keeps_its_excuse_if_its_pod_moves_to_the_can
     assert lines_with(await finish(operator, plan), "shop/cart", "unrelated:")
 
 
+async def test_the_summary_names_an_unrelated_crash_loop_whose_pod_the_last_drain_has_replaced():
+    operator = small(workers=2)
+    model, app = operator.model, App(operator.model, "cart", "w2", space="shop")
+    when_step_ends(
+        operator, "w1", "unmark-node", lambda: model.later(200, lambda: restart_forever(model, *app.pods, 70))
+    )
+    plan = await operator.plan(options=options(PoolOptions(canary=1, soak_seconds=900)))
+    assert lines_with(await finish(operator, plan), "shop/cart", "unrelated:")
+
+
 async def test_a_soak_does_not_guard_a_new_app_that_is_only_ready_until_its_first_crash():
     operator = small()
     model = operator.model

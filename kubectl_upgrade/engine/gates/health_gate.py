@@ -9,7 +9,7 @@ from math import inf
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
-from kubectl_upgrade.engine.gates.excused import note_failures, report_excuse, scope_of
+from kubectl_upgrade.engine.gates.excused import note_excuses, note_failures, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.heartbeats import wait_for_heartbeats
 from kubectl_upgrade.engine.gates.leaving import watch_health
 from kubectl_upgrade.engine.gates.node_gate import require_nodes_recovered
@@ -135,7 +135,7 @@ async def observe_health(run: Run) -> None:
     try:
         with suppress(AccessError):
             found = await comparison.regressions()
-            await note_failures(run, (one for one in found if one.pod and one.pod.crash_looping))
+            await note_failures(run, (one for one in found if one.is_crash_looping))
     finally:
         gate.observe_at = _rested_at(run, now)
 
@@ -296,6 +296,8 @@ class _Comparison:
             report_excuse(run, excuse)
         if not widespread:
             run.replicas.baseline = _with_findings(baseline, health, found, scope)
+            # After a drain, a slow crash loop starts again with a Ready pod, and the final comparison cannot see it.
+            await note_excuses(run, *(one.excuse for one in unrelated if one.excuse and one.is_crash_looping))
         if baseline is not before:
             await baseline_store.save(run, await ensure_baseline(run))
         ours = [*(one for one in found if one.is_ours), *widespread]

@@ -138,6 +138,9 @@ def _is_worse(before, after):
     if after.failed - before.failed:
         if after.results and after.results[-1]:
             return False
+        # one Job has failed, and the next one is about to show whether that was an accident
+        if after.results[-2:] == (True, False) and after.ready:
+            return None
         # nor is a CronJob that has failed each time, beginning with its last Job before the run
         return not before.results or any(after.results[len(before.results) - 1 :])
     if len(after.crash_looping) > len(before.crash_looping):
