@@ -136,17 +136,21 @@ def _is_worse(before, after):
     if has_lost_pods and (after.lacking > lacked or not after.is_per_node):
         return True
     if after.failed - before.failed:
-        if after.results and after.results[-1]:
-            return False
-        # one Job has failed, and the next one is about to show whether that was an accident
-        if after.results[-2:] == (True, False) and after.ready:
-            return None
-        # nor is a CronJob that has failed each time, beginning with its last Job before the run
-        return not before.results or any(after.results[len(before.results) - 1 :])
+        return _is_worse_after_failure(before, after)
     if len(after.crash_looping) > len(before.crash_looping):
         restarts = _new_restarts(before, after)
         return any(restarts.get(uid, 0) > 2 for uid in after.crash_looping) or None
     return None if after.will_fail else False
+
+
+def _is_worse_after_failure(before, after):
+    if after.results and after.results[-1]:
+        return False
+    # one Job has failed, and the next one is about to show whether that was an accident
+    if after.results[-2:] == (True, False) and after.ready:
+        return None
+    # a CronJob that has failed each time, beginning with its last Job before the run, is no worse
+    return not before.results or any(after.results[len(before.results) - 1 :])
 
 
 def faults(truth, exit_code, output, comparison):
