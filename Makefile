@@ -158,7 +158,7 @@ fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious ed
 	$(BIN)/python -m tests.hostile $(ARGS)
 
 ##@ Benchmarks
-.PHONY: bench bench-plan bench-prepare bench-trial bench-upgrade bench-wave
+.PHONY: bench bench-plan bench-prepare bench-trial bench-upgrade bench-upload bench-wave
 
 bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for three of the six; see docs/reference/benchmarks.md)
 	$(BIN)/python -m bench
@@ -174,6 +174,9 @@ bench-trial: dev  ## Compare the memory of a trial with its estimate (root, Debi
 
 bench-upgrade: dev  ## Compare real upgrades by hand, with Ansible and with this tool (root, Debian 12, Go; over three hours)
 	$(BIN)/python -m bench.upgrade $(ARGS)
+
+bench-upload: dev  ## Compare uploads with scp (root)
+	$(BIN)/python -m bench.upload
 
 bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulated clusters (Linux; minutes)
 	$(BIN)/python -m bench.wave $(ARGS)

@@ -46,6 +46,7 @@ nav:
     - Workers, canaries and windows: guides/workers.md
     - Add-ons and removed APIs: guides/add-ons.md
     - Packages and binaries: guides/packages.md
+    - Air-gapped clusters: guides/air-gap.md
     - MachineDeployments: guides/machine-deployments.md
     - Hooks: guides/hooks.md
     - Review and reports: guides/review.md

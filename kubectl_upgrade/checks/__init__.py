@@ -11,6 +11,7 @@ from typing import Literal, TypeAlias
 from kubectl_upgrade.checks import (
     add_ons,
     admission,
+    air_gap,
     boot_webhooks,
     certificates,
     configuration,
@@ -95,6 +96,8 @@ _ALL = (
     repository_key.repository_key,
     downloads.packages_offered,
     downloads.images_offered,
+    air_gap.downloads_directory,
+    air_gap.images_without_registry,
     hosts.failed_units,
     updates.os_updates,
     reboots.survives_reboot,

@@ -79,6 +79,8 @@ class Check:
     """it runs only for plans that reboot nodes"""
     only_containerd: bool = False
     """it runs only for plans that change containerd"""
+    only_uploads: bool = False
+    """it runs only for plans that upload a downloads directory"""
     reconfigures: bool = False
     """with `only_upgrades`: a reconfiguration runs it, too"""
     judge: Judge = field(init=False)
@@ -93,6 +95,8 @@ class Check:
         if (self.only_planning and not context.planning) or (self.only_containerd and not context.containerd):
             return False
         if (self.only_updates and not context.updates) or (self.only_reboots and not context.reboots):
+            return False
+        if self.only_uploads and not context.uploads:
             return False
         if self.only_upgrades and (context.rollback or context.same_version):
             return self.reconfigures and context.reconfigures
@@ -166,6 +170,8 @@ class CheckContext:
     """the plan replaces each control plane in one restart, unless something prevents that; only set while planning"""
     control_planes_done: bool = False
     """an earlier run has upgraded the control planes, and only workers are left"""
+    uploads: bool = False
+    """the plan uploads a downloads directory"""
     cleans_up: bool = False
     """every hop ends with clean-up on all control planes"""
     missed_gates: frozenset[str] = frozenset()

@@ -107,7 +107,7 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
     elif version in offers.incomplete:
         message = f"the server of the binaries has kubeadm {version}, but lacks {offers.incomplete[version]}"
         yield Level.BLOCKER, message, offers.fix_for(version.line)
-    elif offers.retired_source:
+    elif offers.retired_source or offers.downloaded:
         yield Level.BLOCKER, offers.why_not(version.line), offers.fix_for(version.line)
     elif version.line in offers.silent:
         yield (

@@ -10,7 +10,7 @@ _MODULES = {
     "Versions and removed features": ("versions", "installers", "removed_apis", "removed", "feature_gates"),
     "Access to the nodes": ("node_access", "prerequisites"),
     "Nodes and kubelets": ("nodes", "kubelets", "hosts"),
-    "Packages and images": ("packages", "repository_key", "downloads"),
+    "Packages and images": ("packages", "repository_key", "downloads", "air_gap"),
     "Container runtimes": ("container_runtimes", "containerd"),
     "Control planes": ("control_plane_access", "certificates", "trials", "restarts", "virtual_ip"),
     "etcd": ("etcd", "etcd_minimum", "external_etcd", "stored_data"),

@@ -50,6 +50,7 @@ _GROUPS = {
     "Setup": {
         "config": "Print your settings and their sources.",
         "host-keys": "Confirm the nodes' unknown ssh host keys.",
+        "download": "Download a plan's files for an air-gapped cluster.",
         "rbac": "Print the RBAC roles that this plugin needs.",
         "bundle": "Print an installer for the scripts that run on nodes.",
         "completion": "Install shell completion for this plugin.",

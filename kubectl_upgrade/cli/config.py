@@ -22,7 +22,12 @@ from kubectl_upgrade.cli.config_directory import in_config_directory
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.names import HOOK_VARIABLES, OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
+from kubectl_upgrade.model.names import (
+    HOOK_VARIABLES,
+    OFFICIAL_BINARIES_URL,
+    OFFICIAL_CONTAINERD_URL,
+    OFFICIAL_PACKAGES_URL,
+)
 
 _COLUMNS = 80
 _CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
@@ -70,6 +75,7 @@ _HOST = rf"({_NAME}@)?({_NAME}|\[[0-9A-Fa-f:.]+\])(:[0-9]{{1,5}})?"
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 # the same as nodes accept in /etc/upgrade-cp/binaries
 _BINARIES_URL = r"(?=[A-Za-z0-9._~:/%+{}-]+\Z)(https://[^/]+|file://)/.*\{version\}.*"
+_PACKAGES_URL = _BINARIES_URL.replace("version", "minor")
 _BUNDLES = "uploaded or installed"
 
 
@@ -157,6 +163,12 @@ SETTINGS = {
         _matching(_BINARIES_URL, "an https:// or file:/// URL with {version} in its path, and without credentials"),
         OFFICIAL_CONTAINERD_URL,
     ),
+    "packagesUrl": Setting(
+        "where `download` finds the repositories deb/ and rpm/ of each minor version",
+        _matching(_PACKAGES_URL, "an https:// or file:/// URL with {minor} in its path, and without credentials"),
+        OFFICIAL_PACKAGES_URL,
+    ),
+    "downloadsDir": Setting("directory from `download`, whose files are uploaded to the nodes", _path),
     "hooks": Setting(
         "directory of your own scripts that run around each drain and hop, and when apply ends",
         _path,

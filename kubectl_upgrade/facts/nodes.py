@@ -100,6 +100,7 @@ def node_object(raw: Json) -> NodeObject:
         boot_id=info.get("bootID", ""),
         runtime=info.get("containerRuntimeVersion", ""),
         kernel=info.get("kernelVersion", ""),
+        architecture=info.get("architecture", ""),
         provider_id=raw.get("spec", {}).get("providerID", ""),
         tainted=any(taint.get("effect") in _KEEP_AWAY for taint in raw.get("spec", {}).get("taints") or []),
     )

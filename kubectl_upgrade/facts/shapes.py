@@ -39,6 +39,7 @@ class _NodeInfo(TypedDict, total=False):
     bootID: str
     containerRuntimeVersion: str
     kernelVersion: str
+    architecture: str
 
 
 class _Taint(TypedDict, total=False):
@@ -330,3 +331,33 @@ class ManagedShape(TypedDict, total=False):
     """Who wrote an object, when, and through which API version."""
 
     metadata: _ManagedMetadata
+
+
+class _PulledContainer(TypedDict, total=False):
+    image: str
+    imagePullPolicy: str
+
+
+class _PulledContainers(TypedDict, total=False):
+    nodeName: str
+    containers: list[_PulledContainer] | None
+    initContainers: list[_PulledContainer] | None
+
+
+class PodImagesShape(TypedDict, total=False):
+    """The images of a pod."""
+
+    metadata: _Metadata
+    spec: _PulledContainers
+    status: _PodStatus
+
+
+class _NodeImages(TypedDict, total=False):
+    images: list[dict[str, Any]] | None
+
+
+class NodeImagesShape(TypedDict, total=False):
+    """The images that a Node lists."""
+
+    metadata: _Metadata
+    status: _NodeImages

@@ -17,6 +17,7 @@ from kubectl_upgrade.model.configuration import (
     Settings,
 )
 from kubectl_upgrade.model.containerd import Containerd
+from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
 from kubectl_upgrade.model.health import Health, LogLine
@@ -27,7 +28,7 @@ from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
-from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, Updates
+from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, PodImage, Updates
 from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, Reboot, System
 from kubectl_upgrade.model.try_pod import PodTest
@@ -83,6 +84,10 @@ class Facts:
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED
     """read only to plan a minor upgrade"""
+    downloads: VerifiedDownloads | None = None
+    """the operator's downloads directory, while planning"""
+    pod_images: Maybe[tuple[PodImage, ...]] = NOT_ASKED
+    """read only with `downloads`"""
     api_writers: Mapping[str, Maybe[tuple[ApiWriter, ...]]] = field(default_factory=dict)
     """`deviceclasses of resource.k8s.io/v1beta1` → its writers, for the APIs that the planned upgrade removes"""
     admission: Maybe[Admission] = NOT_ASKED

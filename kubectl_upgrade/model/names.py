@@ -84,6 +84,7 @@ CONTROL_PLANE_COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-s
 KUBERNETES_PACKAGES = ("kubeadm", "kubelet", "kubectl")
 
 # where the projects publish their releases
+OFFICIAL_PACKAGES_URL = "https://pkgs.k8s.io/core:/stable:/v{minor}"
 OFFICIAL_BINARIES_URL = "https://dl.k8s.io/release/v{version}/bin/linux/{arch}"
 OFFICIAL_CONTAINERD_URL = (
     "https://github.com/containerd/containerd/releases/download/v{version}/containerd-{version}-linux-{arch}.tar.gz"

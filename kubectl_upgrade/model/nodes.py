@@ -34,10 +34,16 @@ class NodeObject:
     """container runtime: `containerd://2.1.5`"""
     kernel: str = ""
     """`6.1.0-28-amd64`"""
+    architecture: str = ""
+    """`amd64`"""
     provider_id: str = ""
     """spec.providerID, which the cloud provider sets"""
     tainted: bool = False
     """it takes only pods that tolerate one of its taints"""
+
+    @property
+    def has_containerd(self) -> bool:
+        return self.runtime.startswith("containerd://")
 
     @property
     def windows(self) -> bool:

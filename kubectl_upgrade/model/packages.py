@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias, get_args
 
+from kubectl_upgrade.model.download_index import DOWNLOAD_AGAIN
 from kubectl_upgrade.model.repository_key import RepositoryKey
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -59,9 +60,14 @@ class Offers:
     """in that case, the file that names apt.kubernetes.io, yum.kubernetes.io or a copy of them"""
     disabled_source: str = ""
     """in that case, the file with a disabled rpm repository that has a minor in its URL"""
+    downloaded: str = ""
+    """if the versions are those of a downloads directory, what the node needs from it: `deb files for arm64`"""
 
     def why_not(self, line: str) -> str:
         """Why nothing is known about a minor. Empty when something is."""
+        if self.downloaded:
+            releases = f"only those of {', '.join(map(str, self.versions))}" if self.versions else "none"
+            return f"the downloads directory lacks the release's {self.downloaded}: it has {releases}"
         if self.retired_source:
             return f"{self.retired_source} names the retired Kubernetes repository, which ends at v1.28.2"
         if self.disabled_source:
@@ -77,6 +83,9 @@ class Offers:
 
     def fix_for(self, line: str) -> str:
         """What to do about a missing release of this minor. Empty unless the node's configuration may be the cause."""
+        return DOWNLOAD_AGAIN if self.downloaded else self._fix_for_repository(line)
+
+    def _fix_for_repository(self, line: str) -> str:
         if self.retired_source:
             return (
                 f"replace the repository in {self.retired_source} with https://pkgs.k8s.io/core:/stable:/{line}/"
@@ -165,3 +174,15 @@ class UnavailableImage(Unknown):
     tag: str
     """the preferred one"""
     state: ImageState
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PodImage:
+    """An image that running pods use."""
+
+    image: str
+    always_pulled: bool
+    of_kubeadm: bool
+    """the pods are control plane components, kube-proxy or CoreDNS"""
+    nodes: frozenset[str]
+    """those that are known to have it"""

@@ -36,6 +36,8 @@ class Tag(Enum):
     """NAME, and why its difference is not known"""
     OBJECTS_READ = "objects-read "
     """PROOF: what a trial has read, which the trials of other nodes compare with their own data"""
+    LACKS = "lacks-file "
+    """NUMBER: the position of an offered file that has to be uploaded"""
     UPDATE = "update "
     """PACKAGE OLD NEW"""
     HELD = "held "

@@ -253,6 +253,7 @@ run() {
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
     if ! is_repair "$run" && [ ! -e "$base/keep-$run" ] && [ -e "$base/keep-$preparation" ]; then
         rm -rf "$base/keep-$preparation/trial-snapshot"* # that of a killed `prepare` may be days old
+        rm -f "$base/keep-$preparation/upload-list"
         mv "$base/keep-$preparation" "$base/keep-$run"
     fi
     mkdir -p "$base/keep-$run"
@@ -365,7 +366,8 @@ release() {
             "the replacement of this node's components was interrupted, and the kubelet does not restore the old ones: journalctl -u kubelet"
     remove_leftovers "$1"
     rm -rf "$base/keep-$preparation/trial-snapshot"* || fail 74 "cannot remove the copy of etcd in $base/keep-$preparation"
-    # the downloads of `prepare` stay for the next run
+    # the downloads of `prepare` stay for the next run, whose own plan decides whether it uses uploads
+    rm -f "$base/keep-$preparation/upload-list"
     if [ "$1" != "$preparation" ]; then
         rm -rf "$base/keep-$1" || fail 74 "cannot remove records in $base"
     elif [ -d "$base/keep-$preparation" ]; then
@@ -401,6 +403,33 @@ fetch() {
     fi
     answer "sends $(stat -c %s "$file")"
     cat "$file" || fail 74 "cannot read $file"
+}
+
+# RUN EPOCH OWNER SHA256 BYTES PATH, and the file on stdin → held RUN EPOCH OWNER | received | refused WHY
+receive() {
+    local held keep="$base/keep-$1" partial found
+    check_fence "$1" "$2" "$3"
+    # a user whom sudo allows only this script must not choose what runs as root
+    [ -e "$bundle.ours" ] && [ ! -d "$bundle/facts" ] || fail 77 "an installed bundle accepts no uploads"
+    held=$(fence)
+    if [ "$held" != "$1 $2 $3" ]; then
+        answer "held $held"
+        return
+    fi
+    { is_argument "$4,$5,$6" && cut -d ' ' -f 1-3 "$keep/upload-list" | grep -Fxq "$4 $5 $6"; } ||
+        fail 64 "upload-files has not listed $6"
+    # the receiver of a lost connection may still be running
+    partial=$keep/uploads/$6.$$
+    mkdir -p "${partial%/*}"
+    found=$(head -c "$5" | tee "$partial" | sha256sum)
+    if [ "${found%% *}" != "$4" ]; then
+        answer "refused it does not have the checksum that the index lists"
+    elif [ "$(stat -c %s "$partial")" = "$5" ] && sync -d "$partial" && mv "$partial" "$keep/uploads/$6"; then
+        answer received
+    else
+        answer "refused it cannot be written to $keep/uploads"
+    fi
+    rm -f "$partial"
 }
 
 # Does an action hold its lock? Unlike running_unit, this does not ask systemd.
@@ -468,6 +497,7 @@ main() {
         "ask 4") ask "$2" "$3" "$4" ;;
         "release 4") release "$2" "$3" "$4" ;;
         "fetch 6") fetch "$2" "$3" "$4" "$5" "$6" ;;
+        "receive 7") shift && receive "$@" ;;
         *) fail 64 "unknown verb, or wrong number of arguments: $*" ;;
     esac
     exit 0

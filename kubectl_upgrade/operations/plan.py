@@ -26,7 +26,9 @@ from kubectl_upgrade.facts.gather import (
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
-from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError
+from kubectl_upgrade.facts.pod_images import read_pod_images
+from kubectl_upgrade.model.download_index import VerifiedDownloads
+from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError, UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.records import Backup
@@ -45,6 +47,7 @@ from kubectl_upgrade.planner.choose_target import (
     require_supported,
 )
 from kubectl_upgrade.planner.containerd import with_containerd_release
+from kubectl_upgrade.planner.downloaded_offers import with_downloaded_images, with_downloaded_packages
 from kubectl_upgrade.planner.inventory import leader_first
 from kubectl_upgrade.planner.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
@@ -160,6 +163,7 @@ async def _with_surge(
 
 
 async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
+    _refuse_other_downloads(world, options)
     facts = await _gather_for_maintenance(world, options, probe_workers)
     options = with_containerd_release(options, facts)
     target = version_to_stay_at(facts)
@@ -250,19 +254,24 @@ async def gather_for_upgrade(
 
     `also`: further facts to read on the nodes.
     """
+    _refuse_other_downloads(world, options)
+    downloads = await world.downloads.verify() if world.downloads else None
     config = await read_kubeadm_config(world.cluster)
     images: list[str] = []
     if requested.version is not None:
         for version in (*options.via, requested.version):
             images += needed_images(config, version)
         images += etcd_images(config, requested.version)
+    sources: tuple[str, ...] = ()
+    if downloads is None:
+        current = config.kubernetes_version
+        sources = (offers_question(newest_minor_to_ask_for(current, requested), current.line), *images_question(images))
     on_demand: tuple[str, ...] = (
         "changed-files",
         "rendered",
         "kubelet-settings",
         "kubeadm-objects",
-        offers_question(newest_minor_to_ask_for(config.kubernetes_version, requested), config.kubernetes_version.line),
-        *images_question(images),
+        *sources,
         *configured_paths_question(config),
         *_questions_for(options),
     )
@@ -272,18 +281,32 @@ async def gather_for_upgrade(
     # without a target, pods are also read on nodes that the upgrade alone would not drain
     target = None if options.maintenance else requested.version
     try:
-        return await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
+        facts = await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
     except PreflightError:
         require_supported(config.kubernetes_version)  # before v1.24, the ConfigMap kubelet-config had another name
         raise
+    return await _with_downloads(world, facts, downloads)
+
+
+def _refuse_other_downloads(world: World, options: Options) -> None:
+    if world.downloads and (options.containerd or (options.maintenance and options.maintenance.updates)):
+        raise UsageError(
+            "--os-updates and --containerd cannot be used with --downloads-dir, which has only Kubernetes' own files",
+            fix="leave them out; if the nodes have a mirror for them, use a separate plan without the directory",
+        )
+
+
+async def _with_downloads(world: World, facts: Facts, downloads: VerifiedDownloads | None) -> Facts:
+    if downloads is None:
+        return facts
+    return replace(with_downloaded_packages(facts, downloads), pod_images=await read_pod_images(world.cluster))
 
 
 async def _with_images(world: World, facts: Facts, versions: tuple[Version, ...]) -> Facts:
     """Add which images of these versions are available to the control planes. The last version is the target."""
     wanted = [image for version in versions for image in needed_images(facts.kubeadm_config, version)]
-    return await ask_for_images(
-        world, facts, (*wanted, *etcd_candidates(facts, versions[-1]), *snapshot_images(facts, versions[0]))
-    )
+    wanted += (*etcd_candidates(facts, versions[-1]), *snapshot_images(facts, versions[0]))
+    return await ask_for_images(world, with_downloaded_images(facts, wanted), wanted)
 
 
 def _why_stop(version: Version) -> str:
@@ -299,6 +322,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     With `short_run_id`, roll back that run's upgrade instead. Raises PreflightError if there is nothing to roll back.
     """
     options = await _with_hooks(world, options)
+    downloads = await world.downloads.verify() if world.downloads else None
     facts = await gather(world, probe_workers="none", on_demand=("backups",))
     if failed_login := control_plane_login_error(facts):
         raise PreflightError(failed_login.message, failed_login.fix)
@@ -307,9 +331,12 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     target = target_of(chosen)
     source = with_objects(chosen, names)
     saved_question = f"saved-config-maps {chosen[source].name}"
-    further = (saved_question, "rendered", "kubelet-settings", "connection-hold", offers_question(target.line))
+    further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "connection-hold")
+    if downloads is None:
+        further += (offers_question(target.line),)
     # probe every worker: it may have a newer kubelet installed that is not running yet
     facts = await gather(world, probe_workers="all", target=target, on_demand=further)
+    facts = await _with_downloads(world, facts, downloads)
     # hash them first, so that a change during the comparison makes the plan stale
     facts = replace(facts, replaced_objects=await read_replaced_objects(world.cluster))
     facts = replace(facts, config_maps=await read_config_maps(world.cluster))

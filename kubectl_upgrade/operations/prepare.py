@@ -9,6 +9,7 @@ from itertools import takewhile
 from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
 from kubectl_upgrade.engine.handlers.forecast import Forecaster, drains_of
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
+from kubectl_upgrade.engine.handlers.uploads import Uploader
 from kubectl_upgrade.engine.loop.stage import for_each_target
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
@@ -34,6 +35,7 @@ from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import World
 
 
@@ -141,6 +143,8 @@ class Preparation:
             self.watch(StepBegins(step_id, planned.step.TITLE))
             progress = partial(self._progress, step_id)
             act = partial(opened.act, step_id, self.read.with_proof(planned.step, action), progress)
+            if isinstance(planned.step, UploadFiles):
+                await opened.fenced(partial(self._uploader(opened, hop, target, step_id).run, planned.step, step_id))
             if isinstance(planned.step, ForecastDrains):
                 forecaster = Forecaster(
                     world=self.world,
@@ -161,6 +165,19 @@ class Preparation:
                 if shows_differences(planned.step):
                     self.comparisons[str(step_id)] = compare(output, hop.to, opened.machine)
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
+
+    def _uploader(self, opened: OpenNode, hop: Hop, target: NodeTarget, step_id: StepId) -> Uploader:
+        progress = partial(self._progress, step_id)
+        return Uploader(
+            world=self.world,
+            plan=self.plan,
+            hop=hop,
+            target=target,
+            fence=FENCE,
+            stop=self.stop,
+            act=partial(opened.act, progress=progress),
+            progress=progress,
+        )
 
     def _pod_test(self, opened: OpenNode, step_id: StepId) -> PodTestRunner:
         world, progress = self.world, partial(self._progress, step_id)

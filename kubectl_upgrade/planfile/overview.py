@@ -39,6 +39,7 @@ def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
     rows = {
         "Nodes": _nodes(plan),
         "Excluded": _excluded(plan),
+        "Downloads": plan.downloads,
         "etcd": _etcd(plan),
         "Maintenance": "; ".join(_maintenance(plan)),
         "API": _api(plan),

@@ -52,6 +52,7 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.traits import Trait, needs_drain, restarts_machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.steps.uploads import UploadFiles
 
 API_VERSION = "upgrade-cp/v1"
 KIND = "UpgradePlan"
@@ -97,6 +98,8 @@ class Plan:
     """in a rollback plan: hashes of the objects that it replaces, as they were reviewed"""
     reviewed_configuration: ReviewedConfiguration | None = None
     """in a reconfiguration plan: hashes of the ConfigMaps that it rolls out"""
+    architectures: Annotated[tuple[Slug, ...], Size(0, 10)] = ()
+    """those of the Linux nodes, for `download`"""
     control_planes: Annotated[tuple[ControlPlane, ...], Size(1, 99)]
     pools: tuple[Pool, ...] = ()
     machine_deployments: tuple[MachineDeployment, ...] = ()
@@ -111,6 +114,11 @@ class Plan:
     def containerd(self) -> str:
         """The version of containerd that this plan installs; empty if it installs none."""
         return next((step.containerd for step in self.steps_of(InstallContainerd)), "")
+
+    @property
+    def downloads(self) -> str:
+        """The digest of the directory that this plan uploads; empty if it uploads none."""
+        return next((step.digest for step in self.steps_of(UploadFiles)), "")
 
     @property
     def may_hold_connections(self) -> bool:
@@ -329,8 +337,13 @@ class Stage:
 
     @property
     def is_best_effort(self) -> bool:
-        """Is every step's failure tolerated? Such a stage never stops a run, and has all targets despite `--only`."""
+        """Is every step's failure tolerated? Such a stage never stops a run."""
         return all(planned.step.TOLERATED_FAILURE for planned in self.steps)
+
+    @property
+    def ignores_only(self) -> bool:
+        """Does it run on all of its targets despite `--only`? Every node needs the image of the new kube-proxy."""
+        return self.is_best_effort or all(isinstance(planned.step, UploadFiles) for planned in self.steps)
 
     @property
     def works_on_pool(self) -> bool:

@@ -61,6 +61,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
             dns_disabled=config.dns_disabled,
             proxy_disabled=config.proxy_disabled,
         ),
+        architectures=tuple(sorted({node.architecture for node in facts.linux if node.architecture.isalnum()})),
         control_planes=basis.control_planes,
         pools=basis.pools,
         excluded_workers=_excluded_workers(basis, rollback=way[1] < way[0]),
@@ -78,6 +79,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         nodes=len(facts.linux),
         only_control_planes=len(facts.linux) == len(basis.control_planes),
         key_line=line_of_refreshed_key(facts),
+        downloads=facts.downloads.digest if facts.downloads else "",
         hooks=options.hooks or {},
         window=options.pool_options.window,
     )

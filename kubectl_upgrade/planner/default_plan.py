@@ -69,7 +69,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
     # earlier releases did not record excluded workers, and did not test control planes
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
-    inputs = PassInputs(nodes=node_count(plan), only_control_planes=only_control_planes)
+    inputs = PassInputs(nodes=node_count(plan), only_control_planes=only_control_planes, downloads=plan.downloads)
     made = complete_plan(replace(plan, availability=PROBE, surge=(), hops=hops), inputs)
     return DefaultPlan(made, tuple(_variants(plan)))
 
@@ -77,6 +77,8 @@ def default_plan(plan: Plan) -> DefaultPlan:
 def _variants(plan: Plan) -> Iterator[str]:
     if plan.excluded_workers:
         yield f"workers are excluded: {some_of(plan.excluded_workers)}"
+    if plan.downloads:
+        yield "packages and images are uploaded from a directory (--downloads-dir)"
     for hop in plan.hops:
         if not _restarts_once(hop) and not leaves_control_planes(plan):
             yield f"{hop.to}: control plane components restart one at a time, separately from their kubelet"

@@ -12,6 +12,7 @@ from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.repository_key import with_key_refresh
 from kubectl_upgrade.planner.try_pod import with_pod_test
+from kubectl_upgrade.planner.uploads import with_uploads
 from kubectl_upgrade.planner.windows import with_window
 
 
@@ -24,6 +25,8 @@ class PassInputs:
     only_control_planes: bool
     key_line: str | None = None
     """the minor version whose repository has the refreshed signing key, if a node needs it"""
+    downloads: str = ""
+    """the digest of the directory to upload, if any"""
     hooks: Mapping[str, str] = field(default_factory=dict)
     """name of each hook → hash of its file"""
     window: Window | None = None
@@ -34,6 +37,7 @@ def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
     hops = plan.hops
     hops = with_pod_test(hops, inputs.nodes, only_control_planes=inputs.only_control_planes)
     hops = with_key_refresh(hops, inputs.key_line, inputs.nodes)
+    hops = with_uploads(hops, inputs.downloads, inputs.nodes)
     hops = with_hooks(hops, inputs.hooks)
     hops = with_clean_up(hops)
     hops = with_window(hops, inputs.window, plan.control_planes)

@@ -6,24 +6,22 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from kubectl_upgrade.model.download_index import DEPENDENCIES, KUBERNETES_BINARIES
+from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.inventory import ControlPlane, kubelets_of
 from kubectl_upgrade.model.names import OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.targets import node_targets, stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
-from kubectl_upgrade.rules import OFFICIAL_REGISTRY, needed_images, unknown_images
+from kubectl_upgrade.rules import OFFICIAL_REGISTRY, etcd_repository, needed_images, unknown_images
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import PackageStep, PullImages
+from kubectl_upgrade.steps.binaries import FetchPackages, PackageStep, PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.targets import NodeTarget, Worker
-
-_BINARIES = ("kubeadm", "kubelet", "kubectl")
-# the package manager chooses their versions
-_DEPENDENCIES = ("cri-tools", "kubernetes-cni")
 
 
 class Download(NamedTuple):
@@ -50,10 +48,12 @@ class Downloads:
     """kubeadm releases whose image tags are missing from `found`"""
     notes: set[str] = field(default_factory=set)
     """what else nodes may download, which a plan does not pin"""
+    running_images: set[Download] = field(default_factory=set)
+    """for a rollback: the etcd that runs now, which may differ from kubeadm's. Its tag is a guess"""
 
     def add(self, plan: Plan) -> None:
         for hop in plan.hops:
-            self._add_images(plan, hop)
+            self._add_images(plan, hop, _etcd_patches(plan, hop))
         for _, stage, targets in stages_of(plan):
             nodes = [target for target in targets if isinstance(target, ControlPlane | Worker)]
             for family, kubelet in {(node.packages, _installed_kubelet(node)) for node in nodes}:
@@ -61,7 +61,18 @@ class Downloads:
                     self.found.update(_files(planned.step, family, kubelet))
         self.notes.update(_notes(plan))
 
-    def _add_images(self, plan: Plan, hop: Hop) -> None:
+    def add_rollback(self, plan: Plan) -> None:
+        """What a rollback of the plan's last hop needs."""
+        if plan.is_rollback:
+            return
+        last, config = plan.hops[-1], plan.cluster_configuration
+        self._add_images(plan, replace(last, from_=last.to, to=last.from_, stages=()), ())
+        for family in {node.packages for node in node_targets(plan)}:
+            self.found.update(_files(FetchPackages(version=last.from_), family, last.to))
+        for version in filter(None, (etcd_version(node.versions.etcd) for node in plan.control_planes)):
+            self.running_images.add(_image(f"{etcd_repository(config)}:{version.bare}-0"))
+
+    def _add_images(self, plan: Plan, hop: Hop, etcd_patches: tuple[PullEtcd, ...]) -> None:
         config = plan.cluster_configuration
         if config.etcd == "external" and hop.steps_of(BackupEtcd):
             config = replace(config, etcd="stacked")  # the backup takes etcd's binaries from kubeadm's image
@@ -71,7 +82,7 @@ class Downloads:
                 self.unknown.add(hop.to)
         # kubeadm pulls etcd together with the other images of its version. Unknown tags do not matter here: they are
         # those of another hop, or of the running cluster.
-        for step in _etcd_patches(plan, hop):
+        for step in etcd_patches:
             pinned = replace(config, etcd_image_tag=step.tag)
             self.found.update(map(_image, needed_images(pinned, step.version, self.listed.get(step.version))))
 
@@ -110,10 +121,10 @@ def _files(step: Step, family: str, kubelet: Version) -> Iterator[Download]:
         return
     kind, version = FAMILIES[family].file_format, step.version
     if family == BINARY.name:
-        yield from (Download(kind, name, version.bare, binary_url(name, version)) for name in _BINARIES)
+        yield from (Download(kind, name, version.bare, binary_url(name, version)) for name in KUBERNETES_BINARIES)
         return
-    yield from (Download(kind, name, version.bare, _repository(kind, version)) for name in _BINARIES)
-    yield from (Download(kind, name, "latest", _repository(kind, version)) for name in _DEPENDENCIES)
+    yield from (Download(kind, name, version.bare, _repository(kind, version)) for name in KUBERNETES_BINARIES)
+    yield from (Download(kind, name, "latest", _repository(kind, version)) for name in DEPENDENCIES)
     # it is restored if the new kubelet fails
     yield Download(kind, "kubelet", kubelet.bare, _repository(kind, kubelet))
 

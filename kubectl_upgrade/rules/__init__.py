@@ -142,6 +142,11 @@ def needed_images(config: ImageSettings, version: Version, listed: Mapping[str, 
     return tuple(found)
 
 
+def is_worker_image(image: str) -> bool:
+    """Whether workers need this one of the `needed_images` too."""
+    return image.rpartition("/")[2].partition(":")[0] in {"kube-proxy", "coredns", "pause"}
+
+
 def unknown_images(config: ImageSettings, version: Version, listed: Mapping[str, str] | None = None) -> tuple[str, ...]:
     """Names of the images whose tags only kubeadm of that version knows: `("etcd", "pause")`."""
     return tuple(name for name, tag in _tags(config, version, listed).items() if not tag)

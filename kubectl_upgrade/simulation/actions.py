@@ -216,6 +216,7 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "try-kubelet": (try_kubelet, (_VERSION, _PATCHES)),
     "try-pod": (try_pod.try_pod, (r"[1-9][0-9]{0,5}",)),
     "upgrade-add-ons": (kubeadm.upgrade_add_ons, (_VERSION, _PATCHES)),
+    "upload-files": (packages.upload_files, (_VERSION, "offer|offer-back|import")),
 }
 
 # These actions succeed and leave the simulated cluster as it is.
@@ -254,6 +255,7 @@ UNAVAILABLE = (
 
 # action → the pattern of optional arguments at the end
 _OPTIONAL = {
+    "upload-files": r"[a-z0-9]+|[0-9a-f]{64},[0-9]+,.+|(image|package)=.+",
     "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?|unwatched",
     "fetch-containerd": r"sha256:[0-9a-f]{64}",
     **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),

@@ -253,6 +253,8 @@ class Node(NodeWithHelper):
     kernel_before: str = ""
     boot_seconds: float = 0
     """how long its next boot takes; 0: as long as usual"""
+    uploads: set[str] = field(default_factory=set)
+    """the paths of the files that it has received"""
     fetched: set[Version] = field(default_factory=set)
     """versions whose packages were downloaded"""
     kept_kubelet: Version | None = None

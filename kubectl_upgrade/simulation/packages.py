@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
@@ -43,6 +44,17 @@ def _require_offered(action: Action, wanted: Version, line: str) -> None:
         raise ActionFailedError(REFUSED, "apt-get update: Could not connect to the repository")
     if wanted.line != line or wanted.bare in action.cluster.withdrawn | action.node.lacks:
         raise ActionFailedError(REFUSED, f"not in the repository {line}: {wanted.bare}")
+
+
+async def upload_files(action: Action, _version: str, mode: str, *offer: str) -> None:
+    """Ask for the offered files that the node lacks, or import its images."""
+    async with action.phase("run"):
+        await action.takes(1)
+        if mode == "import":
+            action.node.collected_images.clear()
+        for position, file in enumerate(offer[1::2], 1):
+            if file.rpartition(",")[2] not in action.node.uploads:
+                action.log(Tag.LACKS.line(str(position)))
 
 
 async def pull_images(action: Action, version: str, repository: str, etcd: str, role: str, *pins: str) -> None:

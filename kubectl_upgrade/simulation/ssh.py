@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from hashlib import sha256
 from pathlib import Path
 
+from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.simulation.actions import model_of, run_unit
@@ -21,6 +22,7 @@ from kubectl_upgrade.world import FactOutput, Fence, Machine, UnitStatus
 _CONNECT = 0.3
 _REQUEST = 0.03
 _FACT = 0.06
+_BYTES_PER_SECOND = 50e6
 
 
 class SimulatedNodes:
@@ -88,6 +90,13 @@ class SimulatedNodes:
                 raise StepError(f"{node.name} has no backup for {version}", fix="see /var/backups/upgrade-cp there")
             return _write(target, content)
 
+    async def upload(self, machine: Machine, fence: Fence, file: DownloadedFile, source: Path) -> None:
+        del source
+        async with self._session("upload", machine, file.size / _BYTES_PER_SECOND) as node:
+            node.require_fence(fence)
+            self._need_bundle(node, machine, "upload")
+            node.uploads.add(file.path)
+
     async def release(self, machine: Machine, fence: Fence) -> None:
         async with self._session("release", machine) as node:
             units = list(node.units.values())
@@ -100,6 +109,7 @@ class SimulatedNodes:
             node.kept_manifests.clear()
             if fence.run != PREPARE_RUN_ID:
                 node.fetched.clear()
+                node.uploads.clear()
                 node.fetched_updates = node.pod_baseline = None
             node.kept_kubelet, node.stepped_back = None, False
             node.kept_server = False

@@ -22,6 +22,7 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     rollback,
     run_label,
     try_pod,
+    uploads,
     waits,
 )
 from kubectl_upgrade.steps.base import REGISTERED, Step

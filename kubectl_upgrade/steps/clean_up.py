@@ -33,7 +33,8 @@ class CleanUp(Step):
     """Delete the copies of etcd and of the manifests that this run's kubeadm has left in /etc/kubernetes/tmp, unless
     the hop has no backup. Remove the images of Kubernetes, etcd and CoreDNS that are older than those that a rollback
     of the hop needs. An image is kept if a container uses it, if it has another name too, or if no registry confirms
-    that it has the same image. `pause` images are always kept. A failure is only a warning.
+    that it has the same image. `pause` images are always kept. Older images that upload-files has pinned are unpinned.
+    A failure is only a warning.
     """
 
     version: Version = field(metadata=field_alias("after"))
@@ -50,6 +51,7 @@ class CleanUp(Step):
         note = f"of Kubernetes, etcd and CoreDNS, if older than those of {self.previous}"
         yield command("crictl rmi *", f"images {note}")
         yield from only("if the node lacks crictl", command("ctr images rm --sync *"))
+        yield from only("if upload-files has pinned older images", command("ctr images label *", "unpins them"))
 
     async def run(self, context: StepContext) -> None:
         try:

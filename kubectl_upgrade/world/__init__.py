@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Literal, Protocol, TypeAlias, TypeVar
 
+from kubectl_upgrade.model.download_index import DownloadedFile, VerifiedDownloads
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.redaction import redacted
 
@@ -125,6 +126,12 @@ class Nodes(Protocol):
         Only the current user can read `target`. The file is streamed, because it may be as large as etcd's database.
         LockedError unless this fence holds the node; StepError when the node has no such backup or `target` cannot be
         written.
+        """
+
+    async def upload(self, machine: Machine, fence: Fence, file: DownloadedFile, source: Path) -> None:
+        """Stream a file that the action upload-files has listed. It times out only if the transfer stalls.
+
+        LockedError unless this fence holds the node; StepError if the file has changed, or cannot be read or written.
         """
 
     async def release(self, machine: Machine, fence: Fence) -> None:
@@ -324,6 +331,16 @@ class Hooks(Protocol):
         """
 
 
+class Downloads(Protocol):
+    """The directory that the operator has named with --downloads-dir."""
+
+    async def verify(self, pinned: str = "") -> VerifiedDownloads:
+        """Compare all files with the index, once. PreflightError if one differs; PlanError for another digest."""
+
+    def path(self, file: DownloadedFile) -> Path:
+        """Where a file is on this machine."""
+
+
 @dataclass(frozen=True, slots=True)
 class World:
     """Everything outside the process."""
@@ -337,6 +354,7 @@ class World:
     """the kubeconfig context that selects the cluster; empty if none does"""
     probe: Cluster | None = None
     """a client that never retries, for the availability probe; None: `cluster` never retries either"""
+    downloads: Downloads | None = None
     pod_uid: str = ""
     """uid of the pod in which this process runs; empty outside of a pod"""
     runs_on: Callable[[Machine], bool] = lambda _: False

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import (
     AccessError,
     LockedError,
@@ -39,6 +40,7 @@ from kubectl_upgrade.world.ssh_session import Answer
 
 BASE = "/var/lib/upgrade-cp"
 _LONGEST_FETCH = 14400  # seconds, for 8 GiB at 600 KiB/s; ssh itself notices a dead connection
+_STALL_SECONDS, _UPLOAD_CHUNK = 300, 65536
 # from report_slowness in lib/time-limits.sh
 _SLOWNESS = re.compile(rb"^upgrade-cp-slowness ([1-9]|10)$", re.MULTILINE)
 # Bytes per unit and wait. Our actions print far less; a broken node must not fill our memory.
@@ -167,6 +169,22 @@ class SshNodes(Nodes):
             )
         return download.sha256
 
+    async def upload(self, machine: Machine, fence: Fence, file: DownloadedFile, source: Path) -> None:
+        doing = f"uploading {file.path}"
+        words = [self._helper_file, "receive", *_fence_words(fence), file.sha256, str(file.size), file.path]
+        seconds = _STALL_SECONDS * self._slowness[machine.name]
+        with self._missing_helper_explained(machine, doing):
+            answer = await self._ssh.send(machine, doing, words, lambda: _chunks(source, file.size), seconds)
+        said, _ = parse_reply(machine, doing, answer)
+        if said.startswith("refused "):
+            detail = f": {last_lines(answer.stderr)}" if answer.stderr.strip() else ""
+            raise StepError(
+                f"{doing} to {machine.name}: {said.removeprefix('refused ')}{detail}",
+                "check the node's free space, then run the command again, which verifies the downloads directory",
+            )
+        if said != "received":
+            raise not_holder(machine, doing, said, fence)
+
     async def release(self, machine: Machine, fence: Fence) -> None:
         doing = "releasing the node"
         await self.install(machine)  # an interrupted release may have removed the helper
@@ -219,6 +237,20 @@ class SshNodes(Nodes):
     @property
     def _helper_file(self) -> str:
         return f"{self._base}/{self._bundle.name}/helper.sh"
+
+
+def _chunks(source: Path, size: int) -> Iterator[bytes]:
+    """Exactly this many bytes, because the node waits for them."""
+    fix = "check the downloads directory, then run the command again"
+    try:
+        with source.open("rb") as file:
+            while chunk := file.read(min(size, _UPLOAD_CHUNK)):
+                size -= len(chunk)
+                yield chunk
+    except OSError as error:
+        raise StepError(f"cannot read {source}: {error.strerror}", fix) from error
+    if size:
+        raise StepError(f"{source} was truncated after it had been verified", fix)
 
 
 def _unit(unit: str) -> str:

@@ -97,6 +97,15 @@ class Ssh:
         request = partial(self._stream, machine, text, lambda session: session.stream(take, limit_seconds))
         return await self._as_root(machine, doing, request, limit_seconds)
 
+    async def send(
+        self, machine: Machine, doing: str, words: list[str], read: Callable[[], Iterator[bytes]], stall_seconds: float
+    ) -> Answer:
+        """Like `call`, but `read` provides the input, in a thread and once for each attempt. It may have any size."""
+        text = " ".join(_word(word) for word in words)
+        request = partial(self._stream, machine, text, lambda session: session.feed(read(), stall_seconds))
+        with track_wait(f"{doing} to {machine.name}", None, routine=True):
+            return await self._as_root(machine, doing, request, stall_seconds)
+
     def is_this_machine(self, machine: Machine) -> bool:
         """Whether the client runs on this node."""
         with suppress(NodeUnreachableError):  # its address is invalid

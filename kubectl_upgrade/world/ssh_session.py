@@ -6,7 +6,7 @@ import os
 import re
 import select
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from io import BufferedReader, BytesIO, RawIOBase
@@ -150,6 +150,22 @@ class Session:
         if err.full or time.monotonic() >= end:
             return Answer(0, b"", err.text(), late=not err.full, full=err.full)
         return replace(self._cut(_Stream(self._out), err, end - time.monotonic()), cut=False)
+
+    def feed(self, chunks: Iterator[bytes], stall_seconds: float) -> Answer:
+        """Write the input of a session that runs a single command, and wait for its end."""
+        out, err = _Stream(self._out), _Stream(self._err)
+        rest = next(chunks, b"")
+        while not out.ended:
+            reading = {stream.descriptor: stream for stream in (out, err) if not stream.ended}
+            ready = self._wait(reading, [self._in] if rest else [], time.monotonic() + stall_seconds)
+            if not ready or out.full or err.full:
+                return Answer(0, b"", err.text(), late=not ready, full=bool(ready))
+            for descriptor in ready:
+                if descriptor in reading:
+                    reading[descriptor].read()
+                else:
+                    rest = self._send(rest) or next(chunks, b"")
+        return replace(self._cut(out, err), cut=False)
 
     def ask(self, words: str, program: bytes, limit_seconds: float) -> Answer:
         """Send one request and return its answer. Do not use the session again if that is late, full or cut."""

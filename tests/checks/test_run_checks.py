@@ -27,6 +27,7 @@ def test_a_healthy_cluster_passes_every_check() -> None:
         name
         for name, check in CHECKS.items()
         if not (check.only_rollbacks or check.only_updates or check.only_reboots or check.only_containerd)
+        and not check.only_uploads
     }
     assert {
         (check_result.check, check_result.result) for check_result in check_results if check_result.result != "pass"

@@ -33,6 +33,7 @@ PROGRAMS = {
     "createrepo_c": "createrepo-c",
     "containers-storage": "containers-storage",
     "qemu-system-x86_64": "qemu-system-x86",
+    "skopeo": "skopeo",
     "tini": "tini",
     "prometheus": "prometheus",
     "mkfs.ext4": "e2fsprogs",

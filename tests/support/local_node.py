@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import socket
 import subprocess
 from collections.abc import Callable
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TypeAlias
 
 import pytest
@@ -13,6 +16,7 @@ import pytest
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.bundle import Bundle
 
+SSHD = "/usr/sbin/sshd"
 Stub: TypeAlias = "Callable[..., None]"
 
 
@@ -56,6 +60,41 @@ class Sshd:
     log: Path
     sockets: Path
     machine: Machine
+
+
+@contextmanager
+def running_sshd(folder, settings=""):
+    """An sshd on loopback, with its files in this new directory."""
+    folder.mkdir(mode=0o700)
+    Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
+    for key in ("host", "login"):
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / key], check=True)
+    with closing(socket.socket()) as free:
+        free.bind(("127.0.0.1", 0))
+        port = free.getsockname()[1]
+    (folder / "sshd_config").write_text(
+        f"ListenAddress 127.0.0.1\nPort {port}\nHostKey {folder}/host\nAuthorizedKeysFile {folder}/login.pub\n"
+        f"PidFile {folder}/pid\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPasswordAuthentication no\n"
+        f"{settings}\n"
+    )
+    known_hosts = folder / "known_hosts"
+    known_hosts.write_text(f"[127.0.0.1]:{port} {(folder / 'host.pub').read_text()}")
+    config = folder / "config"
+    config.write_text(
+        f"Host 127.0.0.1\n  Port {port}\n  User root\n  IdentityFile {folder}/login\n  IdentitiesOnly yes\n"
+        f"  UserKnownHostsFile {known_hosts}\n  StrictHostKeyChecking no\n"
+    )
+    log = folder / "log"
+    with (
+        TemporaryDirectory() as short,  # pytest's own paths are too long for sockets
+        subprocess.Popen([SSHD, "-D", "-E", log, "-f", folder / "sshd_config"]) as server,
+    ):
+        while "Server listening" not in (log.read_text() if log.exists() else ""):
+            assert server.poll() is None, log.read_text()
+        try:
+            yield Sshd(port, config, known_hosts, log, Path(short) / "s", Machine("cp1", "127.0.0.1"))
+        finally:
+            server.terminate()
 
 
 @pytest.fixture

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -26,6 +27,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import World
+from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
 
 
 async def leftovers(model: ModelCluster) -> list[str]:
@@ -108,6 +110,8 @@ class Operator:
     """those of this person's machine: name → hash"""
     ignored: frozenset[str] = frozenset()
     """workloads, as --ignore-workload names them"""
+    downloads: Path | None = None
+    """the directory of --downloads-dir"""
 
     async def plan(self, to: str = "v1.35.4", options: Options | None = None) -> Plan:
         world = self.world()
@@ -173,7 +177,8 @@ class Operator:
         return own is not None and own.run == run and (found is None or hash_nonce(own.nonce) == found.nonce_hash)
 
     def world(self) -> World:
-        return simulated_world(self.model, self.folder, self.hooks)
+        downloads = DownloadsDirectory(self.downloads) if self.downloads else None
+        return replace(simulated_world(self.model, self.folder, self.hooks), downloads=downloads)
 
     def successor(self) -> Operator:
         """Somebody with another state folder, who may take the run over."""

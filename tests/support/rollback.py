@@ -9,7 +9,6 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of
 from tests.support.operator import Operator
 
@@ -19,7 +18,7 @@ FROM, BETWEEN, TO = "v1.36.3", "v1.36.4", "v1.37.3"
 
 
 async def rollback_plan(operator, short_run_id="", options=OPTIONS):
-    found = await plan_rollback(simulated_world(operator.model, operator.folder), options, short_run_id)
+    found = await plan_rollback(operator.world(), options, short_run_id)
     return load_checked(write(found.plan).encode(), "rollback.yaml")
 
 

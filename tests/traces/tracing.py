@@ -8,6 +8,7 @@ from pathlib import Path
 
 from kubectl_upgrade.facts import kubeadm_config
 from kubectl_upgrade.facts.hosts import RECORDED
+from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import Clock, Cluster, FactOutput, Fence, Machine, Nodes, UnitStatus
 from tests.traces.trace import Trace
@@ -86,6 +87,9 @@ class TracingNodes(Nodes):
 
     async def fetch(self, machine: Machine, fence: Fence, version: str, name: str, target: Path) -> str:
         return await self._inner.fetch(machine, fence, version, name, target)
+
+    async def upload(self, machine: Machine, fence: Fence, file: DownloadedFile, source: Path) -> None:
+        await self._inner.upload(machine, fence, file, source)
 
     async def release(self, machine: Machine, fence: Fence) -> None:
         await self._inner.release(machine, fence)

@@ -5,26 +5,19 @@ from __future__ import annotations
 import asyncio
 import os
 import shutil
-import socket
-import subprocess
 from collections.abc import Iterator
-from contextlib import closing
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import pytest
 
-from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from tests.support.async_tests import run_async_test
-from tests.support.local_node import LocalNode, Sshd, stub
+from tests.support.local_node import SSHD, LocalNode, Sshd, running_sshd, stub
 from tests.world.api_server import Api, kubeconfig, serving
 from tests.world.stubs import stubbed
 
 __all__ = ["stub"]  # a fixture
 
-
-_SSHD = "/usr/sbin/sshd"
 
 _ACTIONS = {
     "print": 'echo "$@"; echo to stderr >&2\n',
@@ -64,37 +57,10 @@ def local_node(tmp_path: Path) -> Iterator[LocalNode]:
 @pytest.fixture
 def sshd(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Sshd]:
     """Start an sshd. `parametrize("sshd", [...], indirect=True)` adds lines to its configuration."""
-    if not Path(_SSHD).exists() or shutil.which("ssh") is None:
+    if not Path(SSHD).exists() or shutil.which("ssh") is None:
         pytest.skip("needs OpenSSH's server and client")
-    folder = tmp_path / "sshd"
-    folder.mkdir(mode=0o700)
-    Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
-    for key in ("host", "login"):
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / key], check=True)
-    with closing(socket.socket()) as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    (folder / "sshd_config").write_text(
-        f"ListenAddress 127.0.0.1\nPort {port}\nHostKey {folder}/host\nAuthorizedKeysFile {folder}/login.pub\n"
-        f"PidFile {folder}/pid\nStrictModes no\nPermitRootLogin yes\nUsePAM no\nPasswordAuthentication no\n"
-        f"{getattr(request, 'param', '')}\n"
-    )
-    known_hosts = folder / "known_hosts"
-    known_hosts.write_text(f"[127.0.0.1]:{port} {(folder / 'host.pub').read_text()}")
-    config = folder / "config"
-    config.write_text(
-        f"Host 127.0.0.1\n  Port {port}\n  User root\n  IdentityFile {folder}/login\n  IdentitiesOnly yes\n"
-        f"  UserKnownHostsFile {known_hosts}\n  StrictHostKeyChecking no\n"
-    )
-    log = folder / "log"
-    with (
-        TemporaryDirectory() as short,  # pytest's own paths are too long for sockets
-        subprocess.Popen([_SSHD, "-D", "-E", log, "-f", folder / "sshd_config"]) as server,
-    ):
-        while "Server listening" not in (log.read_text() if log.exists() else ""):
-            assert server.poll() is None, log.read_text()
-        yield Sshd(port, config, known_hosts, log, Path(short) / "s", Machine("cp1", "127.0.0.1"))
-        server.terminate()
+    with running_sshd(tmp_path / "sshd", getattr(request, "param", "")) as server:
+        yield server
 
 
 @pytest.fixture

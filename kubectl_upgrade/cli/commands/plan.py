@@ -166,6 +166,8 @@ def print_plan(made: Plan, expected: Estimate | None = None) -> None:
     if made.is_maintenance:
         way = f"maintenance, Kubernetes stays at {made.cluster.to}"
     notify(f"plan for {made.cluster.name}: {way}, digest {digest(made)}")
+    if made.downloads:
+        notify(f"it uploads the downloads {made.downloads}; compare that with the digest from `download`")
     if made.hops:
         notify(f"{node_counts(made)}; {(expected or estimate(made)).line}")
         if made.surge:

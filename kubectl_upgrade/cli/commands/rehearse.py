@@ -7,6 +7,7 @@ import json
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext, redirect_stderr
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -194,6 +195,7 @@ async def _apply(
     from kubectl_upgrade.cli.commands.apply import perform
     from kubectl_upgrade.cli.commands.faults import Faults
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
+    from kubectl_upgrade.simulation.downloads import SimulatedDownloads
     from kubectl_upgrade.simulation.faults import ClientKilled
     from kubectl_upgrade.simulation.workload_faults import repair_workload
     from kubectl_upgrade.simulation.world import simulated_world
@@ -202,7 +204,7 @@ async def _apply(
     _print_windows(model, plan)
     last: UpgradeError | None = None
     for _ in range(_pauses(plan) + _MAX_FAILURES):
-        world = simulated_world(model)
+        world = replace(simulated_world(model), downloads=SimulatedDownloads())
         try:
             with show(world.clock, plan) as watch:
                 apply_options = ApplyOptions(who="rehearsal", watch=faults.watching(watch), stop=Stop())

@@ -64,6 +64,16 @@ class Connection(SshFlags, KubectlFlags):
             hidden=True,
         ),
     ] = None
+    downloads_dir: Annotated[
+        Path | None,
+        typer.Option(
+            "--downloads-dir",
+            metavar="DIR",
+            help="Upload packages and images to the nodes from this directory, which `download` has filled.",
+            rich_help_panel=topics.NODES,
+            hidden=True,
+        ),
+    ] = None
     hooks: Annotated[
         Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=topics.NODES, hidden=True)
     ] = None
@@ -73,6 +83,7 @@ class Connection(SshFlags, KubectlFlags):
         from kubectl_upgrade.world import RealClock, World
         from kubectl_upgrade.world.bundle import Bundle
         from kubectl_upgrade.world.credentials import Credentials
+        from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
         from kubectl_upgrade.world.kubeconfig import read
         from kubectl_upgrade.world.kubernetes import KubernetesCluster
         from kubectl_upgrade.world.nodes import SshNodes
@@ -87,6 +98,8 @@ class Connection(SshFlags, KubectlFlags):
         installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
         binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
         containerd_url = settings.chosen("containerdUrl", self.containerd_url).value
+        typed = str(self.downloads_dir.expanduser().absolute()) if self.downloads_dir else None
+        downloads = settings.chosen("downloadsDir", typed).value
         options = self.options(settings.chosen("requestTimeout", self.request_timeout).value)
         kubeconfig = read(options)
         ssh = _for_cluster(ssh, kubeconfig)
@@ -114,6 +127,7 @@ class Connection(SshFlags, KubectlFlags):
             state=DirectoryState(default_root()),
             hooks=hooks_directory(settings, self.hooks, options),
             probe=KubernetesCluster(probing, credentials),
+            downloads=DownloadsDirectory(downloads, restricted_sudo=installed) if downloads else None,
             pod_uid=own_pod_uid(),
             runs_on=shells.is_this_machine,
         )

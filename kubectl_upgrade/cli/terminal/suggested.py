@@ -20,7 +20,7 @@ _COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|kubec
 # flags that do not affect which cluster is contacted
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this plugin that kubectl does not have
-_OURS = re.compile("ssh_.*|sudo_password_file|proxy_url|binaries_url|containerd_url|hooks")
+_OURS = re.compile("ssh_.*|sudo_password_file|proxy_url|binaries_url|containerd_url|downloads_dir|hooks")
 # The path of a mirror may have a token. That of --server only selects a cluster behind a proxy, such as Rancher.
 _MAY_HOLD_SECRETS = {"server", "proxy_url", "binaries_url", "containerd_url", "as_user_extra"}
 # name of a parameter → its flag, as it was typed

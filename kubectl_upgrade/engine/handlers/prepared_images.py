@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
+from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_of_hop
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.tagged_lines import Tag
@@ -23,9 +24,13 @@ async def confirm_images(drain: StepCall[Step]) -> None:
     if pull is None:
         return
     missing, last = await _missing_images(pull), past.attempt(pull.planned)
+    is_pulling = last is not None and last.state == "running"
     if missing:
         pull.run.note(f"{pull.node.name}: pulling images again that were deleted from the node: {some_of(missing)}")
-    if missing or (last is not None and last.state == "running"):
+    upload = upload_of_hop(drain)
+    if upload and (missing or past.attempt(upload.planned)) and not is_pulling:
+        await run_upload(upload)
+    if missing or is_pulling:
         await _pull_again(pull, is_required=_is_required(pull, missing))
 
 

@@ -58,7 +58,7 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
     following = next(iter(hop.stages[hop.stages.index(stage) + 1 :]), None)
     if following and following.prepare_ahead and not is_pause_after(run, hop, stage, limits.pause_after):
         run.state(NextStage).announce(hop, following, _chosen(_present(run, hop, following, absent), limits))
-    await run_stage(run, hop, stage, targets if is_baseline_stage(stage) or stage.is_best_effort else chosen)
+    await run_stage(run, hop, stage, targets if is_baseline_stage(stage) or stage.ignores_only else chosen)
     for after in (one.after_stage for one in handlings if one.after_stage):
         await after(run, hop, stage)
     is_requested = is_pause_after(run, hop, stage, limits.pause_after)

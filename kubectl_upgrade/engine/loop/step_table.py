@@ -23,22 +23,24 @@ from kubectl_upgrade.engine.handlers.own_reboot import announce_own_reboot
 from kubectl_upgrade.engine.handlers.prepared_images import confirm_images
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.handlers.trials import recover_differences, run_trial
+from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_again_after_failure
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start
 from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_pull_baseline
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.binaries import FetchPackages, PullImages, TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd
+from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
 from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.rollback import RestoreManifests
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
+from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 S = TypeVar("S", bound=Step)
@@ -71,6 +73,8 @@ class Handling(Generic[S]):
 
 # All rows that match a step apply to it, from top to bottom. The `around` of an earlier row encloses later rows.
 STEP_TABLE: tuple[Handling[Any], ...] = (
+    Handling(UploadFiles, run=run_upload),
+    Handling((FetchPackages, PullImages, PullEtcd), before=upload_again_after_failure),
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling((TryKubelet, TryControlPlane), run=run_trial, after_stage=recover_differences),
     Handling(ForecastDrains, run=run_forecast),

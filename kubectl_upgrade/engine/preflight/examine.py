@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.checks.base import Finding
+from kubectl_upgrade.engine.handlers.uploads import downloads_of
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.recorded_progress import (
     awaiting_turn,
@@ -37,6 +38,7 @@ from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, WholeCluster
+from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
@@ -92,6 +94,8 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     and PreflightError if a check finds a blocker. Once the run has changed nodes, problems on workers no longer stop
     it: it skips those workers or waits for them. Raises AlreadyDoneError if a new run would have nothing to do.
     """
+    for upload in plan.steps_of(UploadFiles):
+        await downloads_of(world, upload).verify(upload.digest)
     comparison = await compare(world, plan, history, run=run)
     facts, drifts = comparison.facts, comparison.drifts
     if not comparison.half_done:
@@ -262,7 +266,7 @@ def _is_done(plan: Plan, history: History, hop: Hop) -> bool:
     needed = (
         stage_target
         for stage_target in stage_targets(plan)
-        if stage_target.hop is hop and not (is_baseline_stage(stage_target.stage) or stage_target.stage.is_best_effort)
+        if stage_target.hop is hop and not (is_baseline_stage(stage_target.stage) or stage_target.stage.ignores_only)
     )
     return history.targets_done.issuperset(map(str, needed))
 

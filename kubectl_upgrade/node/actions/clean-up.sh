@@ -3,7 +3,7 @@
 # VERSION nor a rollback needs. The lines `Cleaned: …` say what was freed and kept. A failure is only a warning.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime free-space image-removal kubeadm-copies
+include container-runtime free-space image-import image-removal kubeadm-copies
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PREVIOUS "$2" "v$version_pattern"
@@ -117,7 +117,6 @@ remove_judged_images() {
 # Sets `hosts_roots` to the directories that configure registries, for registry.sh.
 remove_old_images() {
     local obstacle images used
-    find_runtime
     obstacle=$(image_removal_obstacle)
     if [ ! -s "$UPGRADE_CP_KEEP/images-$version" ] || [ ! -s "$UPGRADE_CP_KEEP/images-before-$version" ]; then
         obstacle="this run has not seen which of them the previous version needs"
@@ -148,6 +147,15 @@ remove_old_images() {
     report_kept unknown "no registry outside this node has confirmed that they can be pulled again"
 }
 
+release_uploaded_images() {
+    local released
+    can_import_images || return 0
+    released=$(unpin_images_before "$previous" | paste -s -d ' ')
+    [ -z "$released" ] || report_cleaned "unpinned $released: the kubelet deletes them when it needs the space"
+}
+
 delete_copies
+find_runtime
+release_uploaded_images
 remove_old_images
 exit 0

@@ -46,6 +46,11 @@ report_cleaned() {
     printf 'Cleaned: %s\n' "$*"
 }
 
+# report_lacking NUMBER: the position of a file that the client has offered to upload.
+report_lacking() {
+    printf 'lacks-file %s\n' "$1"
+}
+
 # report_kernel OLD NEW
 report_kernel() {
     printf 'kernel %s %s\n' "$1" "$2"

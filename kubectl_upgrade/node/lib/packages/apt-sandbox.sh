@@ -1,7 +1,7 @@
 # A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
 # has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
 
-include apt apt-repository package-family packages require-space
+include apt apt-key apt-repository openpgp package-family packages require-space uploaded-key uploads
 
 run_sandbox=$UPGRADE_CP_KEEP/apt
 
@@ -11,6 +11,10 @@ create_sandbox() {
     require_source "$1"
     make_empty_directory "$run_sandbox/sources"
     mkdir "$run_sandbox/sources/sources.list.d" || fail_to_write "$run_sandbox"
+    if uses_uploads; then
+        _use_uploaded_repository "$1"
+        return
+    fi
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
         [ -e "$file" ] || continue
         copy=$run_sandbox/sources/${file#/etc/apt/}
@@ -32,6 +36,19 @@ create_sandbox() {
     fi
     sandbox=$run_sandbox
     update_index "$1"
+}
+
+# _use_uploaded_repository v1.N: make it the only source, and set `sandbox`. With `file:`, apt would not cache the packages.
+_use_uploaded_repository() {
+    local key="$run_sandbox/sources/key.asc" keyrings file
+    keyrings=$(kubernetes_keyrings)
+    for file in $keyrings; do read_keyring "$file"; done |
+        trust_uploaded_key "$uploads/deb/$1/Release.key" "$key" "add it to $(echo "$keyrings" | head -n 1)" || exit 1
+    make_empty_directory "$run_sandbox/lists"
+    mkdir -p "$run_sandbox/lists/partial" "$run_sandbox/archives/partial" &&
+        echo "deb [signed-by=$key] copy:$uploads/deb/$1 /" >"$run_sandbox/sources/sources.list" || fail_to_write "$run_sandbox"
+    sandbox=$run_sandbox
+    apt_get update -o Acquire::Languages=none || fail "apt rejects the uploaded repository of $1" "$fix_package_error"
 }
 
 # Copy the system's package lists into the sandbox, as hard links where possible.
@@ -89,7 +106,10 @@ download_installed() {
     for sandbox in '' "$run_sandbox" "$PWD/sandbox"; do
         if [ "$sandbox" = "$PWD/sandbox" ]; then
             run_sandbox=$sandbox
-            [ -n "$source_file" ] && (create_sandbox "$(minor_of "$1")") >/dev/null || return 1
+            [ -n "$source_file" ] || uses_uploads || return 1
+            (create_sandbox "$(minor_of "$1")") >/dev/null || return 1
+        elif uses_uploads; then
+            continue
         fi
         if offered_revisions kubelet | grep -Fxq "$1"; then
             apt_get download "kubelet=$1"

@@ -30,15 +30,14 @@ binaries_url_template() {
     return 1
 }
 
+# Print it as Kubernetes writes it.
+node_architecture() {
+    uname -m | sed 's/^x86_64$/amd64/; s/^aarch64$/arm64/'
+}
+
 # binaries_url VERSION: print the URL of the directory with that version's binaries.
 binaries_url() {
-    local arch
-    arch=$(uname -m)
-    case $arch in
-        x86_64) arch=amd64 ;;
-        aarch64) arch=arm64 ;;
-    esac
-    binaries_url_template | sed "s/{version}/$1/g; s/{arch}/$arch/g"
+    binaries_url_template | sed "s/{version}/$1/g; s/{arch}/$(node_architecture)/g"
 }
 
 # curl_binaries SECONDS ARGUMENT…: run curl with the proxy, CA and credentials in /root/.curlrc. Returns 124 after

@@ -1,6 +1,6 @@
 # Download, verify and install plain binaries of kubeadm, kubelet and kubectl.
 
-include binary-location binary-paths package-owner require-space
+include binary-location binary-paths package-owner require-space uploads
 
 downloads=$UPGRADE_CP_KEEP/binaries
 
@@ -29,8 +29,12 @@ download_verified() {
 fetch_binary() {
     local file="$downloads/$1" url size version
     [ "$(binary_version "$1" "$file")" != "$2" ] || return 0
-    fetch_error=$(binaries_url_template) || return 1
-    url=$(binaries_url "$2")/$1
+    if uses_uploads; then
+        url=file://$uploads/binary/v$2/$(node_architecture)/$1
+    else
+        fetch_error=$(binaries_url_template) || return 1
+        url=$(binaries_url "$2")/$1
+    fi
     { mkdir -p "$downloads" && rm -f "$file"; } || fail_to_write "$downloads"
     size=$(curl_binaries 0 --fail --head "$url" 2>&1 | tr -d '\r' | sed -n 's/^content-length: *\([0-9]*\)$/\1/Ip' | tail -n 1)
     # assume 100 MB if the server does not report the size

@@ -50,6 +50,15 @@ replace_key_url() {
         '(at = index($0, old)) { $0 = substr($0, 1, at - 1) new substr($0, at + length(old)) } { print }'
 }
 
+# Print all keys in rpm's database in binary, provided that one of them has signed the installed kubelet.
+keys_if_kubelet_is_signed() {
+    local id copy="$run_sandbox/keys/database.asc"
+    id=$(rpm -q --info kubelet | sed -n 's/.*Key ID [0-9a-f]*\([0-9a-f]\{8\}\)$/\1/p' | head -n 1)
+    if [ -n "$id" ] && rpm -q --qf '%{VERSION}\n' gpg-pubkey | grep -q "$id\$"; then
+        rpm -q --qf '%{DESCRIPTION}\n' gpg-pubkey >"$copy" && read_keyring "$copy"
+    fi
+}
+
 # is_imported PACKETS [MORE]: is each of these keys and subkeys in rpm's database, or in the second list of packets?
 is_imported() {
     rpm -q --qf '%{DESCRIPTION}\n' gpg-pubkey >"$scratch/database.asc" 2>/dev/null

@@ -9,7 +9,7 @@
 #   install_offline FILE…                      also downgrades; all repositories are disabled
 #   accept_keys REPOSITORY…                    refresh the system's index of these repositories, and accept their keys
 
-include packages rpm-key rpm-versions file-locks package-family rpm-repository require-space
+include packages rpm-key rpm-versions file-locks package-family rpm-repository require-space uploaded-key uploads
 
 run_sandbox=$UPGRADE_CP_KEEP/rpm
 sandbox=
@@ -80,9 +80,21 @@ recover_transaction() {
 # write_sandbox_source SANDBOX v1.N
 write_sandbox_source() {
     mkdir -p "$1/repos" "$run_sandbox/keys" || fail_to_write "$1"
+    if uses_uploads; then
+        _write_uploaded_source "$1" "$uploads/rpm/$2"
+        return
+    fi
     kubernetes_entries "$2" <"$source_file" >"$1/repos/kubernetes.repo"
     [ -s "$1/repos/kubernetes.repo" ] || fail "$source_file cannot be switched to $2" "correct the URLs in that file, then apply again"
     choose_keys "$1" "$2"
+}
+
+# _write_uploaded_source SANDBOX REPOSITORY
+_write_uploaded_source() {
+    keys_if_kubelet_is_signed | trust_uploaded_key "$2/repodata/repomd.xml.key" "$1/key.asc" "import it with \`rpm --import\`" || exit 1
+    rm -rf "$1/cache"
+    printf '%s\n' '[kubernetes]' name=Kubernetes "baseurl=file://$2" gpgcheck=1 repo_gpgcheck=1 "gpgkey=file://$1/key.asc" \
+        >"$1/repos/kubernetes.repo" || fail_to_write "$1/repos"
 }
 
 # Sets `sandbox` to the run's sandbox, or to nothing if no repository has a Kubernetes minor in its URL.
@@ -90,14 +102,19 @@ create_sandbox() {
     require_source "$1"
     mkdir -p "$run_sandbox/packages" || fail_to_write "$run_sandbox"
     sandbox=
-    if [ -n "$source_file" ]; then
+    if [ -n "$source_file" ] || uses_uploads; then
         make_empty_directory "$run_sandbox/keys"
         write_sandbox_source "$run_sandbox" "$1"
         update_imported_keys
         sandbox=$run_sandbox
     fi
-    info "fetching the package index of ${source_file:-every repository}${source_file:+ for $1}"
-    refresh_index || fail "cannot download the index of ${source_url:-a repository}${source_url:+${1#v}}" "${fix_download:-$fix_repository}"
+    if uses_uploads; then
+        refresh_index || fail "$family rejects the uploaded repository of $1" "$fix_package_error"
+    else
+        info "fetching the package index of ${source_file:-every repository}${source_file:+ for $1}"
+        refresh_index ||
+            fail "cannot download the index of ${source_url:-a repository}${source_url:+${1#v}}" "${fix_download:-$fix_repository}"
+    fi
     indexed=yes
 }
 
@@ -159,6 +176,9 @@ unpacked_bytes() {
 
 # If a sandbox is in use, sets `sandbox` to another one, for the minor of the installed kubelet.
 download_installed() {
+    if uses_uploads && [ ! -e "$uploads/rpm/$(minor_of "$1")/repodata/repomd.xml" ]; then
+        return 1
+    fi
     mkdir here
     if [ -n "$sandbox" ]; then
         sandbox=$run_sandbox/before
@@ -225,6 +245,9 @@ install_file() {
 # command with `time_limit`.
 after_switch() {
     local time_limit="timeout $((60 * SLOWNESS))"
+    if uses_uploads; then
+        return
+    fi
     sandbox=
     [ -e "$run_sandbox/repos/kubernetes.repo" ] || write_sandbox_source "$run_sandbox" "$source_minor"
     # shellcheck disable=SC2046 # a list of words

@@ -1,0 +1,94 @@
+"""Checks for a plan that uploads a downloads directory, because its cluster may have no registry."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.model.download_index import DOWNLOAD_AGAIN, DownloadIndex
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.rules import is_worker_image, needed_images
+
+# minor version of containerd 1 → its first patch release that notices a pin on an existing image
+_PINS_SINCE = {6: 25, 7: 10}
+
+
+@Check(
+    levels=(Level.BLOCKER, Level.WARN),
+    reads=("downloads", "kubeadm_config", "nodes"),
+    only_planning=True,
+    only_uploads=True,
+)
+def downloads_directory(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """The downloads directory has the images of every node, and every node that needs them can receive them.
+
+    kubeadm upgrades kube-proxy on all nodes at once. A node without the new image would lose its kube-proxy, so
+    excluded workers and the nodes of Machines block the plan. Images can be imported only into containerd. Its releases
+    before 1.6.25 and 1.7.10 ignore the pin that protects an image from the kubelet's garbage collection.
+    """
+    if facts.downloads is None:
+        return
+    yield from _missing_images(facts, context, facts.downloads.index)
+    if context.machine_nodes or context.replaced:
+        message = "nothing can be uploaded to the nodes of Machines, which their controller replaces"
+        yield Finding(Level.BLOCKER, message, fix="use a mirror instead of --downloads-dir", waivable=False)
+    if context.left_out and not context.control_planes_done:
+        message = f"excluded workers get no images of kube-proxy and CoreDNS: {some_of(sorted(context.left_out))}"
+        fix = "include them, and limit the run with `apply --only`; or import the images there, and waive this check"
+        yield Finding(Level.BLOCKER, message, fix=fix)
+    if others := [node.name for node in facts.linux if not node.has_containerd]:
+        message = "only packages are uploaded, because the container runtime is not containerd"
+        yield finding_on(others, Level.WARN, message, "provide the images in a registry; `prepare` tests the pulls")
+    if old := [node.name for node in facts.linux if _ignores_pins(node.runtime)]:
+        message = "this containerd ignores pins, so the kubelet may delete uploaded images that are not in use"
+        fix = "keep the disk below the kubelet's imageGCHighThresholdPercent, which is 85 by default"
+        yield finding_on(old, Level.WARN, message, fix)
+    if facts.downloads.writable_by_others:
+        message = "other users can write to the downloads directory, whose files will run as root on the nodes"
+        yield Finding(Level.WARN, message, fix="compare the plan's digest of the downloads with that from `download`")
+
+
+def _missing_images(facts: Facts, context: CheckContext, index: DownloadIndex) -> Iterator[Finding]:
+    versions, config = (*context.intermediate_versions, context.target), facts.kubeadm_config
+    images = {image for one in versions for image in needed_images(config, one, index.image_tags.get(str(one)))}
+    for architecture in sorted({node.architecture for node in facts.linux if node.has_containerd}):
+        needs_all = any(node.architecture == architecture for node in facts.control_planes)
+        needed = (image for image in sorted(images) if needs_all or is_worker_image(image))
+        if missing := [image for image in needed if not index.image(image, architecture)]:
+            message = f"the downloads directory lacks images for {architecture}: {some_of(missing)}"
+            yield Finding(Level.BLOCKER, message, fix=DOWNLOAD_AGAIN)
+
+
+def _ignores_pins(runtime: str) -> bool:
+    found = re.match(r"containerd://v?1\.(\d+)\.(\d+)", runtime)
+    return found is not None and (int(found[1]) not in _PINS_SINCE or int(found[2]) < _PINS_SINCE[int(found[1])])
+
+
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pod_images"), only_planning=True, only_uploads=True)
+def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Pods can start again without a registry.
+
+    A container with imagePullPolicy: Always needs its registry at every start. An evicted pod needs its image on the
+    node to which it moves, and the health gate would notice that only after the drain. The check considers every
+    schedulable node without a taint. A Node lists only its 50 largest images by default, so it may have more.
+    """
+    if isinstance(facts.pod_images, Unknown):
+        return
+    if always := [one.image for one in facts.pod_images if one.of_kubeadm and one.always_pulled]:
+        message = f"kubeadm's components have imagePullPolicy: Always, which ignores uploaded images: {some_of(always)}"
+        yield Finding(Level.BLOCKER, message, fix="set imagePullPolicy: IfNotPresent in their manifests and patches")
+    if not context.drained(facts.nodes):
+        return
+    applications = [one for one in facts.pod_images if not one.of_kubeadm]
+    if always := [one.image for one in applications if one.always_pulled]:
+        message = f"evicted pods with imagePullPolicy: Always need a registry for {some_of(always)}"
+        yield Finding(Level.WARN, message, fix="unless the nodes can reach it, set imagePullPolicy: IfNotPresent")
+    receivers = {node.name for node in facts.linux if not (node.tainted or node.cordoned)}
+    lacking = {one.image: sorted(receivers - one.nodes) for one in applications}
+    if missing := [f"{image} (not on {some_of(nodes)})" for image, nodes in lacking.items() if nodes]:
+        message = f"a drain may move pods to nodes that do not list their images: {some_of(missing)}"
+        fix = "unless the nodes can pull them, import them there with `ctr --namespace k8s.io images import FILE`"
+        yield Finding(Level.WARN, message, fix=fix)

@@ -1,0 +1,110 @@
+"""`download`: fetch a plan's packages and images for a cluster that has no internet access."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
+from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.model.errors import PlanError, StepError
+from kubectl_upgrade.model.text import duration, several
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.planfile.plan import Plan
+
+_SILENCE_SECONDS = 2.5
+_KUBEADM = "The kubeadm of a release whose image tags this version does not know. Repeatable."
+_PACKAGES = "Mirror of the package repositories, with {minor} in it.  [default: pkgs.k8s.io]"
+_BINARIES = "Mirror of the plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]"
+
+
+def download(
+    file: PlanOrDirectory,
+    directory: Annotated[Path, typer.Argument(metavar="DIR", help="Where to save the files.")],
+    *,
+    kubeadm: Annotated[list[Path] | None, typer.Option("--kubeadm", metavar="FILE", help=_KUBEADM)] = None,
+    packages_url: Annotated[str | None, typer.Option("--packages-url", metavar="URL", help=_PACKAGES)] = None,
+    binaries_url: Annotated[str | None, typer.Option("--binaries-url", metavar="URL", help=_BINARIES)] = None,
+) -> None:
+    """Download the packages and images that a plan and its rollback need. Does not contact the cluster.
+
+    Run it on a machine with internet access and skopeo. The plan may be blocked. If it is interrupted, run it again.
+    It prints the directory's digest. Carry the directory to the cluster, and plan again with --downloads-dir.
+    """
+    from kubectl_upgrade.cli.commands.show_downloads import require_known_tags
+    from kubectl_upgrade.cli.waves.directory import read_wave
+    from kubectl_upgrade.downloader.files import RETRY, Files
+    from kubectl_upgrade.downloader.fill import Sources, fill_directory
+    from kubectl_upgrade.downloader.images import find_skopeo
+    from kubectl_upgrade.report.downloads import Downloads
+    from kubectl_upgrade.world.downloads_directory import index_digest
+    from kubectl_upgrade.world.local_kubeadm import default_image_tags
+
+    settings = Settings(config_path())
+    sources = Sources(
+        packages_url=settings.chosen("packagesUrl", packages_url).value,
+        binaries_url=settings.chosen("binariesUrl", binaries_url).value,
+    )
+    plans: list[Plan] = []
+    if is_wave(file):
+        read_wave(file, lambda _member, plan, _data: plans.append(plan))
+    else:
+        plans.append(load_plan(file))
+    wanted = Downloads(dict(map(default_image_tags, kubeadm or ())))
+    for plan in plans:
+        _require_usable(plan)
+        wanted.add(plan)
+        wanted.add_rollback(plan)
+    require_known_tags(wanted)
+    find_skopeo()
+    architectures = sorted({one for plan in plans for one in plan.architectures})
+    try:
+        directory.mkdir(mode=0o755, parents=True, exist_ok=True)
+        with _progress() as report:
+            index = fill_directory(Files(directory, report), wanted, architectures, sources)
+    except OSError as error:
+        message = f"cannot write to {directory}: {error.strerror or error}"
+        raise StepError(message, f"check its free space and permissions, then {RETRY}") from error
+    size = f"{several(len(index.files), 'file')} ({sum(one.size for one in index.files) >> 20} MiB)"
+    notify(f"{directory} has {size} for {', '.join(architectures)}")
+    notify("Carry it to the cluster, and plan again with --downloads-dir. That plan must show this digest:")
+    typer.echo(index_digest(index))
+
+
+def _require_usable(plan: Plan) -> None:
+    if not plan.architectures:
+        message = f"the plan for {plan.cluster.name} does not record the architectures of its nodes"
+        raise PlanError(message, "create it again with this version of upgrade-cp")
+    if not plan.hops or plan.is_maintenance:
+        message = f"the plan for {plan.cluster.name} has no step that installs Kubernetes"
+        raise PlanError(message, "plan an upgrade, and fix any blockers that concern its versions")
+
+
+@contextmanager
+def _progress() -> Iterator[Callable[[str], None]]:
+    """Prints each line, and how long its work has been running."""
+    began, finished = time.monotonic(), threading.Event()
+
+    def report(line: str) -> None:
+        nonlocal began
+        began = time.monotonic()
+        notify(line)
+
+    def keep_reporting() -> None:
+        while not finished.wait(_SILENCE_SECONDS):
+            if (seconds := time.monotonic() - began) >= _SILENCE_SECONDS:
+                notify(f"  still working ({duration(seconds)})")
+
+    threading.Thread(target=keep_reporting, daemon=True).start()
+    try:
+        yield report
+    finally:
+        finished.set()

@@ -1,0 +1,1 @@
+"""Fills a downloads directory on a machine that has internet access."""

@@ -1,0 +1,104 @@
+"""Downloads everything that plans and their rollbacks need, and writes the index last."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from dataclasses import dataclass
+
+import msgspec
+
+from kubectl_upgrade.downloader.files import Checksum, Files, NotPublishedError, writing
+from kubectl_upgrade.downloader.images import fetch_image
+from kubectl_upgrade.downloader.repositories import Repositories
+from kubectl_upgrade.model.download_index import DEPENDENCIES, INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex
+from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.report.downloads import Downloads
+from kubectl_upgrade.world.downloads_directory import damage_of, index_digest, read_index
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sources:
+    """The operator's settings. A plan never chooses a source."""
+
+    packages_url: str
+    binaries_url: str
+
+
+def fill_directory(files: Files, wanted: Downloads, architectures: Collection[str], sources: Sources) -> DownloadIndex:
+    """Raises PreflightError if a source lacks something that is needed, and AccessError if it cannot be reached."""
+    earlier = _remove_damaged_files(files)
+    for kind in sorted({one.kind for one in wanted.found} & {"deb", "rpm"}):
+        repositories = Repositories(files, sources.packages_url, kind)
+        for architecture in architectures:
+            _fetch_packages(repositories, wanted, architecture)
+        repositories.fetch_newest_key()
+    for architecture in architectures:
+        for one in sorted(wanted.found):
+            if one.kind == "binary":
+                _fetch_binary(files, sources.binaries_url, one.name, one.version, architecture)
+            elif one.kind == "image":
+                fetch_image(files, f"{one.source}:{one.version}", architecture)
+        for one in sorted(wanted.running_images - wanted.found):
+            try:
+                fetch_image(files, f"{one.source}:{one.version}", architecture)
+            except NotPublishedError:
+                files.report(f"warning: {one.source}:{one.version} does not exist, so a rollback needs the nodes' copy")
+    index = DownloadIndex(
+        image_tags={str(version): dict(tags) for version, tags in wanted.listed.items()},
+        files=tuple(files.listed[path] for path in sorted(files.listed)),
+    )
+    with writing(files.directory / INDEX_FILE) as file:
+        file.write(msgspec.json.format(msgspec.json.encode(index)) + b"\n")
+    if earlier not in {"", index_digest(index)}:
+        files.report(f"warning: the directory has changed, so plans that pin {earlier} cannot use it")
+    return index
+
+
+def _remove_damaged_files(files: Files) -> str:
+    """Those of an earlier download. Returns its digest, if there is one."""
+    if not (files.directory / INDEX_FILE).exists():
+        return ""
+    try:
+        digest, index = read_index(files.directory)
+    except PreflightError as error:
+        raise PreflightError(error.message, "download into an empty directory") from error
+    for file in index.files:
+        if damage_of(files.directory, file):
+            files.local(file.path).unlink(missing_ok=True)
+    return digest
+
+
+def _fetch_packages(repositories: Repositories, wanted: Downloads, architecture: str) -> None:
+    def versions_of(name: str) -> set[Version]:
+        return {Version.parse(one.version) for one in wanted.found if (one.kind, one.name) == (repositories.kind, name)}
+
+    for version in sorted(versions_of("kubeadm")):
+        for name in KUBERNETES_BINARIES:
+            repositories.fetch_package(version.line, name, version.bare, architecture)
+        for name in DEPENDENCIES:
+            with suppress(NotPublishedError):  # not every minor depends on both; `prepare` reports an unmet dependency
+                repositories.fetch_package(version.line, name, "latest", architecture)
+    for installed in sorted(versions_of("kubelet") - versions_of("kubeadm")):
+        try:
+            repositories.fetch_package(installed.line, "kubelet", installed.bare, architecture)
+        except NotPublishedError as error:
+            message = f"kubelet {installed} cannot be restored if its successor fails: {error.message}"
+            repositories.files.report(f"warning: {message}")
+
+
+def _fetch_binary(files: Files, template: str, name: str, version: str, architecture: str) -> None:
+    """Like a node, it accepts a file with either checksum, and the output of sha256sum."""
+    url = f"{template.rstrip('/').replace('{version}', version).replace('{arch}', architecture)}/{name}"
+    path = f"binary/v{version}/{architecture}/{name}"
+    identity = {"name": name, "version": version, "architecture": architecture}
+    for algorithm in ("sha256", "sha512"):
+        try:
+            published = files.fetch(f"{url}.{algorithm}", f"{path}.{algorithm}", None, **identity)
+        except NotPublishedError:
+            continue
+        value = "".join(published.read_text(errors="replace").lower().split()[:1])
+        files.fetch(url, path, Checksum(algorithm, value), **identity)
+        return
+    raise NotPublishedError(f"neither {url}.sha256 nor {url}.sha512 exists")

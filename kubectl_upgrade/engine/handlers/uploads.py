@@ -1,0 +1,150 @@
+"""Runs upload-files: offers a node its files, uploads those that it lacks, and lets it import the images."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+
+from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
+from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
+from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
+from kubectl_upgrade.engine.run_state.run import Stop
+from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.download_index import DEPENDENCIES, KUBERNETES_BINARIES, DownloadedFile, DownloadIndex
+from kubectl_upgrade.model.errors import NodeUnreachableError, StepError, StoppedError, UsageError
+from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.text import several
+from kubectl_upgrade.package_families import BINARY, FAMILIES
+from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.plan import Hop, Plan
+from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.rules import etcd_repository, is_worker_image, needed_images
+from kubectl_upgrade.steps.base import Action, Step
+from kubectl_upgrade.steps.binaries import FetchPackages
+from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.world import Downloads, Fence, World
+
+
+def downloads_of(world: World, step: UploadFiles) -> Downloads:
+    """Raises UsageError if the operator has named no directory."""
+    if world.downloads is None:
+        raise UsageError(
+            f"the plan uploads the downloads with the digest {step.digest}, but no directory was given",
+            fix="add --downloads-dir DIR, or set $UPGRADE_CP_DOWNLOADS_DIR",
+        )
+    return world.downloads
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Uploader:
+    """Does everything that precedes the step's own action, for `prepare` and for `apply`."""
+
+    world: World
+    plan: Plan
+    hop: Hop
+    target: NodeTarget
+    fence: Fence
+    stop: Stop
+    act: Callable[[StepId, Action], Awaitable[str]]
+    progress: Callable[[str], None]
+
+    async def run(self, step: UploadFiles, step_id: StepId) -> None:
+        downloads = downloads_of(self.world, step)
+        index = (await downloads.verify(step.digest)).index
+        node = await retry_api(self.world.clock, partial(read_node, self.world.cluster, self.target.name))
+        if node is None:
+            raise StepError(f"{step_id}: the Node no longer exists", f"run {self.stop.command} again")
+        offered = dict((*self._packages(index, node), *self._images(index, node.architecture)))
+        words = [word for file, use in offered.items() for word in (f"{file.sha256},{file.size},{file.path}", use)]
+        mode = "offer-back" if self.plan.is_rollback else "offer"
+        # The offer has its own ID, because a resumed run takes a successful action for the whole step.
+        offer_id = StepId(step_id.hop, step_id.stage, step_id.target, f"{step_id.step}.offer")
+        output = await self.act(offer_id, Action(step.NAME, (str(step.version), mode, node.architecture, *words), 900))
+        numbers = Tag.LACKS.texts(output.splitlines())
+        lacking = [file for number, file in enumerate(offered, 1) if str(number) in numbers]
+        self.progress(f"uploading {several(len(lacking), 'file')}, {sum(one.size for one in lacking) >> 20} MiB")
+        for file in lacking:
+            if self.stop.reason:
+                raise StoppedError(f"{step_id}: {self.stop.reason}", fix=f"run {self.stop.command} again to continue")
+            await self._send(downloads, file)
+
+    async def _send(self, downloads: Downloads, file: DownloadedFile) -> None:
+        """The time for retries starts at the first failure, because a slow link needs minutes for one file."""
+        send = partial(self.world.nodes.upload, machine(self.target), self.fence, file, downloads.path(file))
+        try:
+            await send()
+        except NodeUnreachableError as error:
+            if error.final:
+                raise
+            self.progress(Tag.WARNING.line(f"uploading {file.path} again: {error.message}"))
+            await retry_ssh(self.world.clock, send)
+
+    def _packages(self, index: DownloadIndex, node: NodeObject) -> Iterator[tuple[DownloadedFile, str]]:
+        """Each file, with the word that tells the node when it does not need it."""
+        fetching = (stage for stage in self.hop.stages if stage.steps_of(FetchPackages))
+        if not any(one.name == node.name for stage in fetching for one in targets_of(self.plan, self.hop, stage)):
+            return
+        family = FAMILIES[self.target.packages]
+        of_node = partial(index.packages, family.file_format, node.architecture)
+        for file in of_node(self.hop.to, (*KUBERNETES_BINARIES, *DEPENDENCIES)):
+            yield file, f"package={file.name},{file.version}" if file.name in DEPENDENCIES else "always"
+        if family is not BINARY:  # it is restored if the new kubelet fails
+            yield from ((file, "always") for file in of_node(node.kubelet, ("kubelet",)))
+
+    def _images(self, index: DownloadIndex, architecture: str) -> Iterator[tuple[DownloadedFile, str]]:
+        config = self.plan.cluster_configuration
+        images = list(needed_images(config, self.hop.to, index.image_tags.get(str(self.hop.to))))
+        if isinstance(self.target, ControlPlane):
+            for pull in self.hop.steps_of(PullEtcd):
+                pinned = replace(config, etcd_image_tag=pull.tag)
+                images += needed_images(pinned, pull.version, index.image_tags.get(str(pull.version)))
+            # only the node knows which etcd its backup names, or which can save its external etcd
+            if self.plan.is_rollback or config.etcd == "external":
+                images += (f"{etcd_repository(config)}:{tag}" for tag in index.tags("etcd", architecture))
+        else:
+            images = list(filter(is_worker_image, images))
+        for image in images:
+            if file := index.image(image, architecture):
+                yield file, f"image={image}"
+
+
+async def run_upload(call: StepCall[UploadFiles]) -> None:
+    """The step in a run."""
+    run = call.run
+    async with action_runner(call) as (runner, action):
+
+        async def act(step_id: StepId, offer: Action) -> str:
+            last = newest_attempt(call.past.found, unit_stem(run.fence.run, step_id))
+            return await run_guarded(call, replace(runner, id=step_id, last=last), offer)
+
+        if runner.last is None or runner.last.state != "running":
+            uploader = Uploader(
+                world=run.world,
+                plan=run.plan,
+                hop=call.stage_target.hop,
+                target=call.node,
+                fence=run.fence,
+                stop=run.stop,
+                act=act,
+                progress=runner.progress,
+            )
+            await uploader.run(call.step, call.id)
+        await run_guarded(call, runner, action)
+
+
+def upload_of_hop(call: StepCall[Step]) -> StepCall[UploadFiles] | None:
+    """The hop's upload, to be repeated on this call's node."""
+    planned = (one for stage in call.stage_target.hop.stages for one in stage.steps)
+    return next((StepCall(call.past, one) for one in planned if isinstance(one.step, UploadFiles)), None)
+
+
+async def upload_again_after_failure(call: StepCall[Step]) -> None:
+    """The node may have lost a file or an image, and has no other source for it."""
+    upload = upload_of_hop(call)
+    if upload and (last := call.past.attempt(call.planned)) and last.exit_code:
+        await run_upload(upload)

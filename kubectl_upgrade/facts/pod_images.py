@@ -1,0 +1,65 @@
+"""Reads which images pods use and which nodes have them, for a cluster that may have no registry."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import NamedTuple
+
+from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.shapes import NodeImagesShape, PodImagesShape
+from kubectl_upgrade.model.packages import PodImage
+from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.world import Cluster, Json
+
+
+class _Use(NamedTuple):
+    image: str
+    node: str
+    always_pulled: bool
+    of_kubeadm: bool
+    moves: bool
+
+
+async def read_pod_images(cluster: Cluster) -> Maybe[tuple[PodImage, ...]]:
+    """The images of kubeadm's components, and of the pods that a drain evicts."""
+    return await unless_forbidden(_read(cluster), "list pods in all namespaces")
+
+
+async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
+    pods = await cluster.list_mapped("/api/v1/pods", _uses, shape=PodImagesShape)
+    uses = {use for found in pods for use in found}
+    nodes = defaultdict[str, set[str]](set)
+    # by default, a Node lists only its 50 largest images
+    for use in uses:
+        nodes[_short_name(use.image)].add(use.node)
+    for name, images in await cluster.list_mapped("/api/v1/nodes", _listed, shape=NodeImagesShape):
+        for image in images:
+            nodes[_short_name(image)].add(name)
+    kinds = {(use.image, use.always_pulled, use.of_kubeadm) for use in uses if use.moves or use.of_kubeadm}
+    return tuple(
+        PodImage(image=image, always_pulled=always, of_kubeadm=of_kubeadm, nodes=frozenset(nodes[_short_name(image)]))
+        for image, always, of_kubeadm in sorted(kinds)
+    )
+
+
+def _uses(pod: Json) -> list[_Use] | None:
+    if pod.get("status", {}).get("phase") != "Running":
+        return None
+    spec, labels = pod["spec"], pod["metadata"].get("labels") or {}
+    has_label = labels.get("tier") == "control-plane" or labels.get("k8s-app") in {"kube-proxy", "kube-dns"}
+    of_kubeadm = has_label and pod["metadata"]["namespace"] == "kube-system"
+    return [
+        _Use(one.get("image", ""), spec["nodeName"], one.get("imagePullPolicy") == "Always", of_kubeadm, must_move(pod))
+        for one in (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
+    ]
+
+
+def _listed(node: Json) -> tuple[str, list[str]]:
+    images = node.get("status", {}).get("images") or ()
+    return node["metadata"]["name"], [name for image in images for name in image.get("names") or ()]
+
+
+def _short_name(image: str) -> str:
+    """Without the parts that a container runtime adds. A digest alone identifies its image."""
+    return image.rpartition("@")[2].removeprefix("docker.io/").removeprefix("library/").removesuffix(":latest")

@@ -1,0 +1,21 @@
+"""Adds the stage that uploads a downloads directory."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps
+from kubectl_upgrade.planner.base_order import at_once
+from kubectl_upgrade.steps.uploads import UploadFiles
+
+
+def with_uploads(hops: tuple[Hop, ...], digest: str, nodes: int) -> tuple[Hop, ...]:
+    """Start each hop with it. The stage has all nodes, because kube-proxy is also upgraded where the kubelet is not."""
+    if not digest:
+        return hops
+
+    def stage(hop: Hop) -> Stage:
+        steps = planned_steps(UploadFiles(version=hop.to, digest=digest))
+        return Stage(stage=UploadFiles.NAME, targets="all", parallel=True, at_once=at_once(nodes), steps=steps)
+
+    return tuple(replace(hop, stages=(stage(hop), *hop.stages)) for hop in hops)
