@@ -19,6 +19,7 @@ _PINS_SINCE = {6: 25, 7: 10}
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
     reads=("downloads", "kubeadm_config", "nodes"),
+    partly_mandatory=True,
     only_planning=True,
     only_uploads=True,
 )

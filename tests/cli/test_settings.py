@@ -52,7 +52,7 @@ def test_binaries_come_from_kubernetes_releases_unless_a_mirror_is_set(tmp_path:
 
 
 def test_every_setting_is_a_flag() -> None:
-    commands = (["status", "--help"], ["plan", "--help"], ["options"])
+    commands = (["status", "--help"], ["plan", "--help"], ["download", "--help"], ["options"])
     shown = "".join(CliRunner().invoke(app, command).stdout for command in commands)
     for key in SETTINGS:
         assert f"{flag_of(key)} " in shown

@@ -1,7 +1,7 @@
 # The key that verifies the Kubernetes repository, and a refreshed copy of it. Call find_source first. Files are written only
 # to the directory `scratch`.
 
-include apt-offers apt-repository key-renewal openpgp package-family
+include apt-keyrings apt-offers apt-repository key-renewal openpgp package-family
 
 # apt_download URL FILE: with apt's own proxies and credentials.
 apt_download() {
@@ -22,33 +22,11 @@ load_keyring() {
         list_packets <"$scratch/trusted" >"$scratch/trusted.packets" && [ -s "$scratch/trusted.packets" ] && keyring=$1
 }
 
-# Print the source's values of Signed-By, or `embedded`.
-_signed_by() {
-    kubernetes_entries "$source_minor" <"$source_file" |
-        sed -n '/^[[:space:]]*#/d; s/.*-----BEGIN PGP.*/embedded/p; s/.*signed-by[=:][[:space:]]*\([^] ][^] ]*\).*/\1/Ip' | sort -u
-}
-
-# Print the keyrings that verify Kubernetes' packages on this node. Without a source, that is the one from Kubernetes' own guide.
-kubernetes_keyrings() {
-    local files='/etc/apt/keyrings/kubernetes-apt-keyring.*' file
-    if [ -n "$source_file" ]; then
-        files=$(_signed_by | tr , ' ')
-        case $files in
-            *embedded*) files=$source_file ;;
-            */*) ;;
-            *) files='/etc/apt/trusted.gpg /etc/apt/trusted.gpg.d/*.gpg /etc/apt/trusted.gpg.d/*.asc' ;;
-        esac
-    fi
-    for file in $files; do
-        [ ! -f "$file" ] || echo "$file"
-    done
-}
-
 # Load the file that Signed-By names, or the source file if the key is embedded in it. Without Signed-By, load the one of
 # apt's global keyrings that has the published key.
 find_keyring() {
     local signed_by file
-    signed_by=$(_signed_by)
+    signed_by=$(signed_by_values)
     case $signed_by in
         # the keys of other sources in the same file must stay apart
         embedded) [ "$(grep -c -e '-----BEGIN PGP' "$source_file")" -eq 1 ] && load_keyring "$source_file" ;;

@@ -1,7 +1,7 @@
 # A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
 # has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
 
-include apt apt-key apt-repository openpgp package-family packages require-space uploaded-key uploads
+include apt apt-keyrings apt-repository openpgp package-family packages require-space uploaded-key uploads
 
 run_sandbox=$UPGRADE_CP_KEEP/apt
 
@@ -45,8 +45,8 @@ _use_uploaded_repository() {
     for file in $keyrings; do read_keyring "$file"; done |
         trust_uploaded_key "$uploads/deb/$1/Release.key" "$key" "add it to $(echo "$keyrings" | head -n 1)" || exit 1
     make_empty_directory "$run_sandbox/lists"
-    mkdir -p "$run_sandbox/lists/partial" "$run_sandbox/archives/partial" &&
-        echo "deb [signed-by=$key] copy:$uploads/deb/$1 /" >"$run_sandbox/sources/sources.list" || fail_to_write "$run_sandbox"
+    mkdir -p "$run_sandbox/lists/partial" "$run_sandbox/archives/partial" || fail_to_write "$run_sandbox"
+    echo "deb [signed-by=$key] copy:$uploads/deb/$1 /" >"$run_sandbox/sources/sources.list" || fail_to_write "$run_sandbox"
     sandbox=$run_sandbox
     apt_get update -o Acquire::Languages=none || fail "apt rejects the uploaded repository of $1" "$fix_package_error"
 }

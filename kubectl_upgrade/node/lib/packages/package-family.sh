@@ -90,8 +90,8 @@ _cached_kubeadm_versions() {
             dnf --cacheonly --quiet '--setopt=disable_excludes=all,*' "--repo=$repository" repoquery --queryformat '%{version}\n' kubeadm
             ;;
         zypper)
-            ZYPP_READONLY_HACK=1 zypper --non-interactive --no-refresh --xmlout search --details --match-exact --repo "$repository" kubeadm |
-                sed -n 's/^<solvable .* edition="\([^"]*\)".*/\1/p'
+            ZYPP_READONLY_HACK=1 zypper --non-interactive --no-refresh --xmlout search --details --match-exact \
+                --repo "$repository" kubeadm | sed -n 's/^<solvable .* edition="\([^"]*\)".*/\1/p'
             ;;
     esac 2>/dev/null </dev/null
 }

@@ -46,11 +46,11 @@ pin_image() {
 
 # unpin_images_before VERSION: remove our pins from the images that only older versions needed, and print their names.
 unpin_images_before() {
-    local name version
-    _ctr_images ls 2>/dev/null | sed -n "s/^\([^ ]*\) .*[ ,]$_own_pin=\(v[^, ]*\).*/\1 \2/p" | while read -r name version; do
+    local name needed_by
+    _ctr_images ls 2>/dev/null | sed -n "s/^\([^ ]*\) .*[ ,]$_own_pin=\(v[^, ]*\).*/\1 \2/p" | while read -r name needed_by; do
         # the runtime may have made it its sandbox image since, and it is tiny
         case $name in */pause:*) continue ;; esac
-        if is_older "$version" "$1" && _ctr_images label "$name" "$_runtime_pin=" "$_own_pin=" >/dev/null; then
+        if is_older "$needed_by" "$1" && _ctr_images label "$name" "$_runtime_pin=" "$_own_pin=" >/dev/null; then
             echo "${name##*/}"
         fi
     done
