@@ -81,7 +81,7 @@ class Uploader:
         except NodeUnreachableError as error:
             if error.final:
                 raise
-            self.progress(Tag.WARNING.line(f"uploading {file.path} again: {error.message}"))
+            self.progress(Tag.WARNING.line(f"trying again after a lost connection: {error.message}"))
             await retry_ssh(self.world.clock, send)
 
     def _packages(self, index: DownloadIndex, node: NodeObject) -> Iterator[tuple[DownloadedFile, str]]:
