@@ -32,7 +32,8 @@ class NotPublishedError(PreflightError):
     """A source lacks a file, a package or an image."""
 
     def __init__(self, message: str) -> None:
-        super().__init__(message, "check that the plan's releases exist, and that your proxy or mirror serves them")
+        fix = "check that the release exists and that your proxy allows it; a mirror needs the signed index too"
+        super().__init__(message, fix)
 
 
 class Checksum(NamedTuple):

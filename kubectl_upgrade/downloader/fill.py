@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import suppress
 from dataclasses import dataclass
 
 import msgspec
@@ -43,8 +42,8 @@ def fill_directory(files: Files, wanted: Downloads, architectures: Collection[st
         for one in sorted(wanted.running_images - wanted.found):
             try:
                 fetch_image(files, f"{one.source}:{one.version}", architecture)
-            except NotPublishedError:
-                files.report(f"warning: {one.source}:{one.version} does not exist, so a rollback needs the nodes' copy")
+            except NotPublishedError as error:
+                files.report(f"warning: a rollback needs the nodes' own copy of etcd {one.version}: {error.message}")
     index = DownloadIndex(
         image_tags={str(version): dict(tags) for version, tags in wanted.listed.items()},
         files=tuple(files.listed[path] for path in sorted(files.listed)),
@@ -78,8 +77,10 @@ def _fetch_packages(repositories: Repositories, wanted: Downloads, architecture:
         for name in KUBERNETES_BINARIES:
             repositories.fetch_package(version.line, name, version.bare, architecture)
         for name in DEPENDENCIES:
-            with suppress(NotPublishedError):  # not every minor depends on both; `prepare` reports an unmet dependency
+            try:
                 repositories.fetch_package(version.line, name, "latest", architecture)
+            except NotPublishedError as error:
+                repositories.files.report(f"warning: the nodes may need a newer {name}: {error.message}")
     for installed in sorted(versions_of("kubelet") - versions_of("kubeadm")):
         try:
             repositories.fetch_package(installed.line, "kubelet", installed.bare, architecture)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import io
 import json
+import re
 import shutil
 import subprocess
 import tarfile
@@ -51,7 +52,7 @@ def _copy(image: str, architecture: str, blobs: Path) -> None:
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
     if done.returncode:
         message = f"skopeo cannot download {image} for {architecture}: {done.stderr.strip()[-500:]}"
-        if "manifest unknown" in done.stderr or "no image found" in done.stderr:
+        if re.search(r"manifest unknown|no image found|artifact \S+ not found", done.stderr):
             raise NotPublishedError(message)
         raise AccessError(message, f"fix that error, then {RETRY}")
     # skopeo copies an image with a single platform whatever that is
