@@ -20,6 +20,7 @@ _PINS_SINCE = {6: 25, 7: 10}
     levels=(Level.BLOCKER, Level.WARN),
     reads=("downloads", "kubeadm_config", "nodes"),
     partly_mandatory=True,
+    all_nodes=True,
     only_planning=True,
     only_uploads=True,
 )
@@ -32,14 +33,13 @@ def downloads_directory(facts: Facts, context: CheckContext) -> Iterator[Finding
     """
     if facts.downloads is None:
         return
-    yield from _missing_images(facts, context, facts.downloads.index)
+    if not context.control_planes_done:
+        yield from _excluded_workers(facts, context)
+    facts, downloads = facts.without(context.left_out), facts.downloads
+    yield from _missing_images(facts, context, downloads.index)
     if context.machine_nodes or context.replaced:
         message = "nothing can be uploaded to the nodes of Machines, which their controller replaces"
         yield Finding(Level.BLOCKER, message, fix="use a mirror instead of --downloads-dir", waivable=False)
-    if context.left_out and not context.control_planes_done:
-        message = f"excluded workers get no images of kube-proxy and CoreDNS: {some_of(sorted(context.left_out))}"
-        fix = "include them, and limit the run with `apply --only`; or import the images there, and waive this check"
-        yield Finding(Level.BLOCKER, message, fix=fix)
     if others := [node.name for node in facts.linux if not node.has_containerd]:
         message = "only packages are uploaded, because the container runtime is not containerd"
         yield finding_on(others, Level.WARN, message, "provide the images in a registry; `prepare` tests the pulls")
@@ -47,14 +47,27 @@ def downloads_directory(facts: Facts, context: CheckContext) -> Iterator[Finding
         message = "this containerd ignores pins, so the kubelet may delete uploaded images that are not in use"
         fix = "keep the disk below the kubelet's imageGCHighThresholdPercent, which is 85 by default"
         yield finding_on(old, Level.WARN, message, fix)
-    if facts.downloads.writable_by_others:
+    if downloads.writable_by_others:
         message = "other users can write to the downloads directory, whose files will run as root on the nodes"
         yield Finding(Level.WARN, message, fix="compare the plan's digest of the downloads with that from `download`")
+
+
+def _excluded_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    excluded = [node for node in facts.workers if node.name in context.left_out]
+    message = "an excluded worker gets no images of kube-proxy and CoreDNS"
+    if ready := [node.name for node in excluded if node.ready]:
+        fix = "include it, and limit the run with `apply --only`; or import the images there, and waive this check"
+        yield finding_on(ready, Level.BLOCKER, message, fix)
+    if down := [node.name for node in excluded if not node.ready]:
+        yield finding_on(down, Level.WARN, message, "keep it cordoned until a new plan has upgraded it")
 
 
 def _missing_images(facts: Facts, context: CheckContext, index: DownloadIndex) -> Iterator[Finding]:
     versions, config = (*context.intermediate_versions, context.target), facts.kubeadm_config
     images = {image for one in versions for image in needed_images(config, one, index.image_tags.get(str(one)))}
+    # pinned images do not change, and pull-images verifies that the nodes have them
+    pinned = (f"/coredns:{config.dns_image_tag}", f"/etcd:{config.etcd_image_tag}")
+    images = {image for image in images if not image.endswith(pinned)}
     for architecture in sorted({node.architecture for node in facts.linux if node.has_containerd}):
         needs_all = any(node.architecture == architecture for node in facts.control_planes)
         needed = (image for image in sorted(images) if needs_all or is_worker_image(image))
@@ -68,7 +81,12 @@ def _ignores_pins(runtime: str) -> bool:
     return found is not None and (int(found[1]) not in _PINS_SINCE or int(found[2]) < _PINS_SINCE[int(found[1])])
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pod_images"), only_planning=True, only_uploads=True)
+@Check(
+    levels=(Level.BLOCKER, Level.WARN),
+    reads=("downloads", "nodes", "pod_images"),
+    only_planning=True,
+    only_uploads=True,
+)
 def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Pods can start again without a registry.
 
@@ -87,6 +105,9 @@ def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Fin
     if always := [one.image for one in applications if one.always_pulled]:
         message = f"evicted pods with imagePullPolicy: Always need a registry for {some_of(always)}"
         yield Finding(Level.WARN, message, fix="unless the nodes can reach it, set imagePullPolicy: IfNotPresent")
+    index = facts.downloads.index if facts.downloads else DownloadIndex()
+    dns = (one for one in facts.pod_images if one.of_kubeadm and "/coredns:" in one.image)
+    applications += (one for one in dns if not all(index.image(one.image, node.architecture) for node in facts.linux))
     receivers = {node.name for node in facts.linux if not (node.tainted or node.cordoned)}
     lacking = {one.image: sorted(receivers - one.nodes) for one in applications}
     if missing := [f"{image} (not on {some_of(nodes)})" for image, nodes in lacking.items() if nodes]:

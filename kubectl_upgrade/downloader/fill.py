@@ -34,16 +34,16 @@ def fill_directory(files: Files, wanted: Downloads, architectures: Collection[st
             _fetch_packages(repositories, wanted, architecture)
         repositories.fetch_newest_key()
     for architecture in architectures:
-        for one in sorted(wanted.found):
+        for one in sorted(wanted.found - wanted.running_images):
             if one.kind == "binary":
                 _fetch_binary(files, sources.binaries_url, one.name, one.version, architecture)
             elif one.kind == "image":
                 fetch_image(files, f"{one.source}:{one.version}", architecture)
-        for one in sorted(wanted.running_images - wanted.found):
+        for one in sorted(wanted.running_images):
             try:
                 fetch_image(files, f"{one.source}:{one.version}", architecture)
             except NotPublishedError as error:
-                files.report(f"warning: a rollback needs the nodes' own copy of etcd {one.version}: {error.message}")
+                files.report(f"warning: the nodes need their own copy of {one.name}:{one.version}: {error.message}")
     index = DownloadIndex(
         image_tags={str(version): dict(tags) for version, tags in wanted.listed.items()},
         files=tuple(files.listed[path] for path in sorted(files.listed)),

@@ -163,7 +163,6 @@ async def _with_surge(
 
 
 async def _check_maintenance(world: World, options: Options, probe_workers: ProbeWorkers) -> CheckedUpgrade:
-    _refuse_other_downloads(world, options)
     facts = await _gather_for_maintenance(world, options, probe_workers)
     options = with_containerd_release(options, facts)
     target = version_to_stay_at(facts)
@@ -292,7 +291,7 @@ def _refuse_other_downloads(world: World, options: Options) -> None:
     if world.downloads and (options.containerd or (options.maintenance and options.maintenance.updates)):
         raise UsageError(
             "--os-updates and --containerd cannot be used with --downloads-dir, which has only Kubernetes' own files",
-            fix="leave them out; if the nodes have a mirror for them, use a separate plan without the directory",
+            fix="leave them out; if the nodes have a mirror for them, use a separate plan that keeps the version",
         )
 
 

@@ -49,7 +49,7 @@ class Downloads:
     notes: set[str] = field(default_factory=set)
     """what else nodes may download, which a plan does not pin"""
     running_images: set[Download] = field(default_factory=set)
-    """for a rollback: the etcd that runs now, which may differ from kubeadm's. Its tag is a guess"""
+    """the current etcd, whose tag is a guess, and pinned images. The official registry may lack them"""
 
     def add(self, plan: Plan) -> None:
         for hop in plan.hops:
@@ -62,13 +62,17 @@ class Downloads:
         self.notes.update(_notes(plan))
 
     def add_rollback(self, plan: Plan) -> None:
-        """What a rollback of the plan's last hop needs."""
+        """What a rollback of any hop needs. That includes the current CoreDNS, which drains move to other nodes."""
         if plan.is_rollback:
             return
-        last, config = plan.hops[-1], plan.cluster_configuration
-        self._add_images(plan, replace(last, from_=last.to, to=last.from_, stages=()), ())
-        for family in {node.packages for node in node_targets(plan)}:
-            self.found.update(_files(FetchPackages(version=last.from_), family, last.to))
+        config = plan.cluster_configuration
+        for hop in plan.hops:
+            self._add_images(plan, replace(hop, from_=hop.to, to=hop.from_, stages=()), ())
+            for family in {node.packages for node in node_targets(plan)}:
+                self.found.update(_files(FetchPackages(version=hop.from_), family, hop.to))
+        # a pinned tag may be that of a private build
+        for name, tag in (("coredns", config.dns_image_tag), ("etcd", config.etcd_image_tag)):
+            self.running_images |= {one for one in self.found if one.name.endswith(f"/{name}") and one.version == tag}
         for version in filter(None, (etcd_version(node.versions.etcd) for node in plan.control_planes)):
             self.running_images.add(_image(f"{etcd_repository(config)}:{version.bare}-0"))
 

@@ -50,7 +50,7 @@ def carrying(directory):
 
 
 def findings(plan):
-    return "\n".join(f"{one.result} {one.check} {one.message}" for one in plan.preflight)
+    return "\n".join(f"{one.result} {one.check} {one.node} {one.message}" for one in plan.preflight)
 
 
 async def test_the_plan_pins_the_digest_and_asks_no_repository(directory):
@@ -76,7 +76,8 @@ async def test_a_killed_upload_continues_and_reaches_workers_that_are_left_for_l
     received = operator.model.nodes["w2"].uploads
     assert {KUBEADM, "deb/v1.34/amd64/kubelet_1.34.4-1.1.deb", "image/amd64/kube-proxy/v1.35.4.tar"} <= received
     assert not [path for path in received if "arm64" in path or "apiserver" in path or "kubeadm_1.34" in path]
-    await operator.apply(plan)
+    assert len([path for path in received if "/coredns/" in path]) == 2, "drains also move the previous CoreDNS"
+    await replace(operator, downloads=None).apply(plan)
     assert_upgraded(operator.model)
 
     back = await rollback_plan(operator)
@@ -131,6 +132,14 @@ async def test_apply_needs_the_directory_of_the_plan(directory, tmp_path):
         await replace(operator, downloads=write_directory(tmp_path / "other", files_of("amd64"))).apply(plan)
     with pytest.raises(PreflightError, match="invalid path"):
         await replace(operator, downloads=write_directory(tmp_path / "other", {"deb/../../secret": {}})).apply(plan)
+
+
+async def test_a_worker_that_has_joined_makes_the_plan_stale(directory):
+    operator = carrying(directory)
+    plan = await operator.plan(options=options())
+    (pool,) = plan.pools
+    with pytest.raises(PlanError, match=r"kube-proxy.*w2"):
+        await operator.apply(replace(plan, pools=(replace(pool, nodes=pool.nodes[:1]),)))
 
 
 async def test_a_usb_stick_keeps_the_digest_and_only_warns(directory):

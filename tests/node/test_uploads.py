@@ -76,10 +76,13 @@ def debian(machine, publisher, files):
     return machine
 
 
-@pytest.mark.parametrize("has_source", [True, False])
-def test_apt_installs_the_uploads(debian, has_source):
-    if not has_source:
-        debian.must(f"rm {SOURCE}.list {KEYRING}")
+@pytest.mark.parametrize(
+    "change",
+    [":", f"rm {SOURCE}.list {KEYRING}", f"sed -i 's/signed-by[^]]*/trusted=yes/' {SOURCE}.list"],
+    ids=["signed", "no source", "trusted"],
+)
+def test_apt_installs_the_uploads(debian, change):
+    debian.must(change)
     install(debian, "apt")
     assert debian.held() >= {"kubeadm", "kubelet"}
 

@@ -65,6 +65,8 @@ def download(
         wanted.add_rollback(plan)
     require_known_tags(wanted)
     find_skopeo()
+    for note in sorted(wanted.notes):
+        notify(f"note: {note}")
     architectures = sorted({one for plan in plans for one in plan.architectures})
     try:
         directory.mkdir(mode=0o755, parents=True, exist_ok=True)

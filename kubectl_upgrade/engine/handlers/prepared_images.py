@@ -28,7 +28,8 @@ async def confirm_images(drain: StepCall[Step]) -> None:
     if missing:
         pull.run.note(f"{pull.node.name}: pulling images again that were deleted from the node: {some_of(missing)}")
     upload = upload_of_hop(drain)
-    if upload and (missing or past.attempt(upload.planned)) and not is_pulling:
+    earlier = past.attempt(upload.planned) if upload else None
+    if upload and not is_pulling and (missing or (earlier and earlier.exit_code != 0)):
         await run_upload(upload)
     if missing or is_pulling:
         await _pull_again(pull, is_required=_is_required(pull, missing))

@@ -99,6 +99,9 @@ class Uploader:
     def _images(self, index: DownloadIndex, architecture: str) -> Iterator[tuple[DownloadedFile, str]]:
         config = self.plan.cluster_configuration
         images = list(needed_images(config, self.hop.to, index.image_tags.get(str(self.hop.to))))
+        # the first drains move the previous CoreDNS, possibly to a node that has never run it
+        previous = needed_images(config, self.hop.from_, index.image_tags.get(str(self.hop.from_)))
+        images += (image for image in previous if "/coredns:" in image)
         if isinstance(self.target, ControlPlane):
             for pull in self.hop.steps_of(PullEtcd):
                 pinned = replace(config, etcd_image_tag=pull.tag)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.checks.base import Finding
-from kubectl_upgrade.engine.handlers.uploads import downloads_of
+from kubectl_upgrade.engine.preflight.downloads import check_workers_without_uploads, verify_downloads
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.recorded_progress import (
     awaiting_turn,
@@ -38,7 +38,6 @@ from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, WholeCluster
-from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
@@ -94,8 +93,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     and PreflightError if a check finds a blocker. Once the run has changed nodes, problems on workers no longer stop
     it: it skips those workers or waits for them. Raises AlreadyDoneError if a new run would have nothing to do.
     """
-    for upload in plan.steps_of(UploadFiles):
-        await downloads_of(world, upload).verify(upload.digest)
+    notes = await verify_downloads(world, plan, is_resumed=bool(history or run))
     comparison = await compare(world, plan, history, run=run)
     facts, drifts = comparison.facts, comparison.drifts
     if not comparison.half_done:
@@ -108,6 +106,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         _require_plan_without_blockers(plan, waived)
         if plan.managed and plan.hops:
             facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
+    notes += check_workers_without_uploads(plan, facts, drifts, is_resumed=bool(comparison.run))
     check_results = run_checks(facts, context_of_plan(plan, facts, comparison.run), waived)
     blocking = _blocking(check_results, facts, comparison.half_done)
     if blocking:
@@ -117,7 +116,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     results = tuple(replace(one, result="warn") if one.result == "blocker" else one for one in check_results)
     skipped = {worker.name: worker for worker in drifts.skipped}
     absent = frozenset(target.uid for target in _skippable(plan) if target.name in skipped)
-    notes = [f"{worker.name} {worker.why}: skipped" for worker in drifts.skipped]
+    notes += [f"{worker.name} {worker.why}: skipped" for worker in drifts.skipped]
     notes += [f"{name} is not in the plan: it will not be changed" for name in drifts.new]
     return Examined(
         check_results=results,

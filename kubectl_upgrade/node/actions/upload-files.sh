@@ -5,7 +5,7 @@
 # USE is `always`, `image=NAME` or `package=NAME,REVISION`. An image or a package that is installed is not uploaded.
 
 . "${0%/*}/../lib/action.sh"
-include binary-location container-runtime free-space image-import require-space uploads
+include binary-location container-runtime free-space image-import registry-logins require-space uploads
 
 # an archive's layers are stored as they are, and also unpacked
 import_factor=4
@@ -85,6 +85,17 @@ import_images() {
     done <"$upload_list"
 }
 
+# In a hop that workers skip, no later step would notice that this node cannot run the new kube-proxy.
+require_kube_proxy() {
+    local image
+    image=$(sed -n 's,.* image=\(.*/kube-proxy:\),\1,p' "$upload_list")
+    if [ -z "$image" ] || has_image "$image" || pull_image "$image" || kubelet_has_login "$(full_image_name "$image")"; then
+        return 0
+    fi
+    fail "this node can neither import nor pull $image: $(tail -n 1 "$pull_log" | one_line 300)" \
+        "install containerd's ctr on this node, or provide the image in a registry, then apply again"
+}
+
 check_argument VERSION "${1-}" "v$version_pattern"
 check_argument MODE "${2-}" 'offer|offer-back|import'
 [ ! -d "$lib/../facts" ] || fail "an installed bundle accepts no uploads" "log in as a user with full sudo, or use a mirror"
@@ -105,4 +116,5 @@ elif can_import_images; then
     import_images
 else
     warn "no images were imported, because that needs containerd and ctr: this node pulls them from its registry"
+    require_kube_proxy
 fi

@@ -8,10 +8,10 @@ signed_by_values() {
         sed -n '/^[[:space:]]*#/d; s/.*-----BEGIN PGP.*/embedded/p; s/.*signed-by[=:][[:space:]]*\([^] ][^] ]*\).*/\1/Ip' | sort -u
 }
 
-# Print the keyrings that verify Kubernetes' packages on this node. Without a source, that is the one from Kubernetes' own guide.
+# Print the keyrings that verify Kubernetes' packages on this node. If no source names any, that is the one from Kubernetes' guide.
 kubernetes_keyrings() {
     local files='/etc/apt/keyrings/kubernetes-apt-keyring.*' file
-    if [ -n "$source_file" ]; then
+    if [ -n "$source_file" ] && ! kubernetes_entries "$source_minor" <"$source_file" | grep -Eiq '^[^#]*trusted(=|: *)yes'; then
         files=$(signed_by_values | tr , ' ')
         case $files in
             *embedded*) files=$source_file ;;

@@ -1,0 +1,39 @@
+"""Verifies that a plan's uploads are possible, and reach every node. A run that has begun only gets warnings."""
+
+from __future__ import annotations
+
+from kubectl_upgrade.engine.handlers.uploads import downloads_of
+from kubectl_upgrade.model.errors import PlanError, UpgradeError
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.planfile.drift import Drifts
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planner.default_plan import leaves_control_planes
+from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.world import World
+
+
+async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> list[str]:
+    """Returns warnings. The nodes of a resumed run may have all their files, and one of them may be drained."""
+    if world.downloads and not (plan.downloads or plan.is_maintenance):
+        return ["warning: this plan uploads nothing, because it was created without --downloads-dir"]
+    try:
+        for upload in plan.steps_of(UploadFiles):
+            await downloads_of(world, upload).verify(upload.digest)
+    except UpgradeError as error:
+        if not is_resumed:
+            raise
+        return [f"warning: the run will stop if it has to upload more: {error.message}"]
+    return []
+
+
+def check_workers_without_uploads(plan: Plan, facts: Facts, drifts: Drifts, *, is_resumed: bool) -> list[str]:
+    """Returns warnings. kubeadm also replaces kube-proxy on workers that have joined or changed since `plan`."""
+    unplanned = {*drifts.new, *(one.name for one in drifts.skipped)} - set(plan.excluded_workers)
+    names = [node.name for node in facts.workers if node.name in unplanned]
+    if not (plan.downloads and names) or leaves_control_planes(plan):
+        return []
+    problem = f"these workers have joined or changed, and get no images of kube-proxy and CoreDNS: {some_of(names)}"
+    if is_resumed:
+        return [f"warning: {problem}"]
+    raise PlanError(f"the plan is stale, because {problem}", fix="create a new plan")
