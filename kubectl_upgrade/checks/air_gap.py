@@ -35,19 +35,19 @@ def downloads_directory(facts: Facts, context: CheckContext) -> Iterator[Finding
         return
     if not context.control_planes_done:
         yield from _excluded_workers(facts, context)
-    facts, downloads = facts.without(context.left_out), facts.downloads
-    yield from _missing_images(facts, context, downloads.index)
+    nodes = [node for node in facts.linux if node.name not in context.left_out]
+    yield from _missing_images(facts, context, facts.downloads.index)
     if context.machine_nodes or context.replaced:
         message = "nothing can be uploaded to the nodes of Machines, which their controller replaces"
         yield Finding(Level.BLOCKER, message, fix="use a mirror instead of --downloads-dir", waivable=False)
-    if others := [node.name for node in facts.linux if not node.has_containerd]:
+    if others := [node.name for node in nodes if not node.has_containerd]:
         message = "only packages are uploaded, because the container runtime is not containerd"
         yield finding_on(others, Level.WARN, message, "provide the images in a registry; `prepare` tests the pulls")
-    if old := [node.name for node in facts.linux if _ignores_pins(node.runtime)]:
+    if old := [node.name for node in nodes if _ignores_pins(node.runtime)]:
         message = "this containerd ignores pins, so the kubelet may delete uploaded images that are not in use"
         fix = "keep the disk below the kubelet's imageGCHighThresholdPercent, which is 85 by default"
         yield finding_on(old, Level.WARN, message, fix)
-    if downloads.writable_by_others:
+    if facts.downloads.writable_by_others:
         message = "other users can write to the downloads directory, whose files will run as root on the nodes"
         yield Finding(Level.WARN, message, fix="compare the plan's digest of the downloads with that from `download`")
 

@@ -131,6 +131,9 @@ async def _perform(preparation: Preparation) -> None:
 
     examined = await examine(preparation.world, preparation.plan)
     print_check_results(examined.check_results)
+    for note in examined.notes:
+        if note.startswith("warning: "):
+            notify(note)
     await preparation.prepare()
 
 
