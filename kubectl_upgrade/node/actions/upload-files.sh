@@ -85,9 +85,10 @@ import_images() {
     done <"$upload_list"
 }
 
-# In a hop that workers skip, no later step would notice that this node cannot run the new kube-proxy.
+# In a hop that workers skip, no later step would notice that this node cannot run the new kube-proxy. `hosts_roots` is for registry.sh.
 require_kube_proxy() {
-    local image
+    local image hosts_roots
+    hosts_roots=$(hosts_directories)
     image=$(sed -n 's,.* image=\(.*/kube-proxy:\),\1,p' "$upload_list")
     if [ -z "$image" ] || has_image "$image" || pull_image "$image" || kubelet_has_login "$(full_image_name "$image")"; then
         return 0
