@@ -11,7 +11,7 @@ COPIES = "/etc/kubernetes/tmp"
 OWN, OTHERS = "kubeadm-backup-etcd-2", {"kubeadm-backup-etcd-1", "kubeadm-backup-etcd-22", "notes"}
 # The ID of an image is what its registry says about it. Removing one frees 2 MiB.
 RUNTIME = """
-find_runtime() { client=crictl; }
+find_runtime() { endpoint=unix:///run/crio/crio.sock client=crictl; }
 list_images() { cat /images; record list_images; }
 used_images() { echo running; record used_images; }
 full_image_name() { echo "$1"; }
@@ -85,7 +85,7 @@ def test_a_silent_registry_gets_only_one_batch_of_requests(shell, verdict, reque
     [
         (f": >{KEEP}/images-{NEW}", "", "Cleaned: "),
         (f": >{KEEP}/images-before-{NEW}", "", "Cleaned: "),
-        ("find_runtime() { client=; }", "", "Cleaned: "),
+        ("find_runtime() { endpoint= client=; }", "", "Cleaned: "),
         ("", "list_images", "Attention: "),
         ("", "used_images", "Attention: "),
         ("find_runtime() { exit 3; }", "", "Attention: "),
