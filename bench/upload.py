@@ -22,6 +22,8 @@ _FENCE = Fence("1" * 32, 1, "1" * 16)
 # about those of a worker with apt: six packages, three images, and the indexes and keys
 _SIZES = (*(mib * MIB for mib in (12, 13, 13, 11, 16, 37, 25, 22)), 300_000, *[4_000] * 9)
 _LARGE = 1024 * MIB
+# without root's login scripts, which depend on the machine
+_SSHD_SETTINGS = "Subsystem sftp internal-sftp\nSetEnv HOME=/nonexistent"
 
 
 def _create(directory: Path, name: str, size: int) -> DownloadedFile:
@@ -33,7 +35,11 @@ def _create(directory: Path, name: str, size: int) -> DownloadedFile:
 
 def main() -> None:
     """Print the durations, and how much a large file adds to this process's memory."""
-    with TemporaryDirectory() as name, running_sshd(Path(name, "sshd")) as sshd, asyncio.Runner() as loop:
+    with (
+        TemporaryDirectory() as name,
+        running_sshd(Path(name, "sshd"), _SSHD_SETTINGS) as sshd,
+        asyncio.Runner() as loop,
+    ):
         directory, keep = Path(name), Path(name, "node", f"keep-{_FENCE.run}")
         *files, large = (_create(directory, f"file{number}", size) for number, size in enumerate((*_SIZES, _LARGE)))
         os.sync()
@@ -54,7 +60,14 @@ def main() -> None:
             (keep / "upload-list").write_text(
                 "".join(f"{one.sha256} {one.size} {one.path}\n" for one in (*files, large))
             )
-            ours, theirs, _ = median_seconds(lambda: upload(*files), scp, os.sync)
+            ours, theirs, flush, checksums, sessions = median_seconds(
+                lambda: upload(*files),
+                scp,
+                os.sync,
+                lambda: run_measured(["sha256sum", *(directory / one.path for one in files)]),
+                lambda: upload(*[files[-1]] * len(files)),
+                rounds=3,
+            )
             before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
             upload(large)
             grown = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before
@@ -63,6 +76,8 @@ def main() -> None:
     print_figure("upload", ours, "s", "")
     print_figure("upload-scp", theirs, "s", "")
     print_figure("upload-ratio", ours / theirs, "times scp", "<= 1.3")
+    for part, seconds in (("flush", flush), ("checksums", checksums), ("sessions", sessions)):
+        print_figure(f"upload-part-{part}", seconds, "s", "")
     print_figure("upload-memory-growth", grown / 1024, "MiB for a file of 1 GiB", "<= 1")
 
 
