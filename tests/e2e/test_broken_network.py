@@ -78,7 +78,8 @@ def test_each_refusal_leads_to_a_finished_run(tmp_path):
         with booting_again(lab) as reboots:
             refused = operator.run(*apply, code=4).stderr
             assert lines_with(refused, "w1", "kube-flannel-ds", "cannot reach the Service")
-            assert "drain-node" not in refused
+            assert not lines_with(refused, "cordon and drain")
+            assert (cordoned(lab), dict(reboots.count)) == ([], {})
 
             restart_flannel(lab, args, ready=len(lab.nodes))
             lab.wait_settled()
