@@ -27,23 +27,27 @@ SCENARIO = {
 MEMORY_MIB = 2048
 # the kubelet's default for imagefs.available
 THRESHOLD = 0.15
+DOWNLOADS = "/var/lib/containerd/downloads /var/lib/upgrade-cp"
 
 
 @pytest.fixture(scope="module")
 def lab():
-    with new_cluster("kubeadm's minimum of memory", 1, 0, memory_mib=MEMORY_MIB, **DOWNLOADED_HOP) as cluster:
+    limits = {"memory_mib": MEMORY_MIB, "disk_gib": 20, "disk_mib_per_second": 200}
+    with new_cluster("kubeadm's minimum of memory", 1, 0, **limits, **DOWNLOADED_HOP) as cluster:
         yield cluster
 
 
 @contextmanager
 def disk_near_threshold(lab, mib_above):
     """Fill the disk until its free space is this far above the kubelet's eviction threshold."""
+    # A lab node's root is an overlay, which df does not recognize as the kubelet's file system.
+    lab.run("cp1", f"mkdir -p -m 700 {DOWNLOADS} && mount --bind {DOWNLOADS}")
     size, free = map(int, lab.run("cp1", "sync -f /var/lib; df -B1 --output=size,avail /var/lib").out.split()[2:])
     lab.run("cp1", f"fallocate -l {free - int(size * THRESHOLD) - mib_above * 2**20} /var/lib/ballast")
     try:
         yield
     finally:
-        lab.run("cp1", "rm /var/lib/ballast; sync -f /var/lib")
+        lab.run("cp1", f"umount /var/lib/upgrade-cp; rm -r /var/lib/ballast {DOWNLOADS}; sync -f /var/lib")
 
 
 def disk_pressure(lab):
