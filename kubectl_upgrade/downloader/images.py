@@ -49,7 +49,7 @@ def _copy(image: str, architecture: str, blobs: Path) -> None:
     """The format `dir` keeps the manifest and the layers as they are."""
     platform = ("--override-os", "linux", "--override-arch", architecture)
     command = [find_skopeo(), *platform, "copy", "--retry-times", "2", f"docker://{image}", f"dir:{blobs}"]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
     if done.returncode:
         message = f"skopeo cannot download {image} for {architecture}: {done.stderr.strip()[-500:]}"
         if re.search(r"manifest unknown|no image found|artifact \S+ not found", done.stderr):
