@@ -93,17 +93,20 @@ def _require_usable(plan: Plan) -> None:
 @contextmanager
 def _progress() -> Iterator[Callable[[str], None]]:
     """Prints each line, and how long its work has been running."""
-    began, finished = time.monotonic(), threading.Event()
+    began = last_output = time.monotonic()
+    finished = threading.Event()
 
     def report(line: str) -> None:
-        nonlocal began
-        began = time.monotonic()
+        nonlocal began, last_output
+        began = last_output = time.monotonic()
         notify(line)
 
     def keep_reporting() -> None:
-        while not finished.wait(_SILENCE_SECONDS):
-            if (seconds := time.monotonic() - began) >= _SILENCE_SECONDS:
-                notify(f"  still working ({duration(seconds)})")
+        nonlocal last_output
+        while not finished.wait(last_output + _SILENCE_SECONDS - time.monotonic()):
+            if time.monotonic() - last_output >= _SILENCE_SECONDS:
+                last_output = time.monotonic()
+                notify(f"  still working ({duration(last_output - began)})")
 
     threading.Thread(target=keep_reporting, daemon=True).start()
     try:
