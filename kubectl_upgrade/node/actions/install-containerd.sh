@@ -52,10 +52,15 @@ take_baseline() {
 
 # Restart containerd. If it does not work, print why and return 1.
 restart_and_verify() {
-    local since
+    local since code
     since=$(date +%s)
     cri_error="containerd.service failed"
-    if ! { restart_containerd >&2 && retry_for 60 0.5 cri_is_ready; }; then
+    restart_containerd >&2
+    code=$?
+    if [ "$code" = 124 ]; then
+        cri_error="the restart of containerd.service timed out"
+    fi
+    if [ "$code" != 0 ] || ! retry_for 60 0.5 cri_is_ready; then
         echo "CRI did not start: $(journalctl --unit=containerd --since="@$since" --output=cat | startup_error | grep . || echo "$cri_error")"
     elif ! find_containerd || [ "$daemon_version" != "$version" ]; then
         echo "containerd.service runs version $daemon_version"
