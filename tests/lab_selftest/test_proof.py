@@ -154,6 +154,14 @@ def test_scenarios_are_recorded_and_those_of_ci_are_not_repeated(monkeypatch):
 
 
 @pytest.mark.slow
+def test_the_verdict_shows_the_skipped_tests_of_an_item_that_has_passed():
+    scenario("partial", "pass\n\ndef test_more():\n    pytest.skip('the kernel has no IPVS')")
+    commit()
+    proof()
+    assert "Skipped tests of partial: 1 (the kernel has no IPVS)" in proof("--verdict")
+
+
+@pytest.mark.slow
 def test_an_interrupted_proof_continues_in_another_clone(monkeypatch):
     suites(a="true", b="test ! -e .git/interrupt || { kill $PPID; exec sleep 60; }", c="true")
     write(".git/interrupt", "")

@@ -48,10 +48,19 @@ class Process:
             return "timed-out"
         if self._process.returncode != 0:
             return "failed"
-        if not self._report.exists():
-            return "passed"
-        tests = ET.parse(self._report).iter("testcase")  # noqa: S314 - written by pytest
-        return "passed" if any(test.find("skipped") is None for test in tests) else "skipped"
+        if self._report.exists() and len(self.skipped_tests()) == len(self._tests()):
+            return "skipped"
+        return "passed"
+
+    def skipped_tests(self) -> list[str]:
+        """The reason of each test that pytest has skipped."""
+        return [skip.get("message", "") for test in self._tests() for skip in test.iter("skipped")]
+
+    def _tests(self) -> list[ET.Element]:
+        try:
+            return list(ET.parse(self._report).iter("testcase"))  # noqa: S314 - written by pytest
+        except (FileNotFoundError, ET.ParseError):  # the command is not pytest, or was killed
+            return []
 
     def interrupt(self) -> None:
         """Send SIGINT, but only once, because a second one would interrupt the teardown."""

@@ -32,6 +32,7 @@ class Run:
     cluster: str = ""
     explanation: str = ""
     beside: str = ""  # the items that ran in the other lab meanwhile
+    skipped: str = ""  # how many tests were skipped for each reason
 
     @property
     def failed(self) -> bool:

@@ -8,6 +8,7 @@ import os
 import shlex
 import signal
 import time
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -150,6 +151,8 @@ class _Runner:
 
         code, finished = checkout.product_code(job.commit), f"{datetime.now(UTC):%FT%TZ}"
         run = Run(outcome, code, job.commit, finished, seconds, item.cluster, beside=" ".join(job.beside))
+        reasons = Counter(job.process.skipped_tests())
+        run.skipped = "; ".join(f"{count} ({reason})" for reason, count in reasons.most_common())
         results = read_results()
         results.add(item.name, run)
         write_results(results)

@@ -22,7 +22,7 @@ def verdict(items: Collection[Item], results: Results, code: str) -> Literal["PA
 
 
 def report(items: Collection[Item], results: Results, code: str) -> Iterator[str]:
-    """A line for each item, then the failures and carry-overs, and finally the verdict."""
+    """A line for each item, then skipped tests, failures and carry-overs, and finally the verdict."""
     runs = []
     yield f"{'ITEM':24}{'RESULT':13}{'TIME':9}{'COMMIT':14}NOTE"
     for item in items:
@@ -39,6 +39,7 @@ def report(items: Collection[Item], results: Results, code: str) -> Iterator[str
         yield line.rstrip()
 
     yield ""
+    yield from _skipped_tests(items, results, code)
     for item in items:
         for run in results.runs.get(item.name, []):
             if run.failed:
@@ -53,6 +54,12 @@ def report(items: Collection[Item], results: Results, code: str) -> Iterator[str
     summary = ", ".join(f"{count} {state}" for state, count in counts.most_common())
     times = f"total time {timedelta(seconds=sum(run.seconds for run in runs))}, elapsed time {_elapsed(runs)}"
     yield f"{verdict(items, results, code)} for code {code}: {summary}; {times}"
+
+
+def _skipped_tests(items: Collection[Item], results: Results, code: str) -> Iterator[str]:
+    for item in items:
+        if (run := results.latest(item, code)) and run.skipped:
+            yield f"Skipped tests of {item.name}: {run.skipped}"
 
 
 def _elapsed(runs: list[Run]) -> timedelta:
