@@ -20,7 +20,7 @@ from bench.upgrade.ansible import ansible, installed
 from bench.upgrade.cluster import Cluster, created
 from bench.upgrade.commits import REPOSITORY, is_commit, source_of
 from bench.upgrade.documented import documented
-from bench.upgrade.figures import ANSIBLE, DOCUMENTED, NO_HOLD, OURS, figures
+from bench.upgrade.figures import ANSIBLE, DOCUMENTED, NO_HOLD, OURS, PREPARED, figures
 from bench.upgrade.ours import ours, roll_back
 from bench.upgrade.results import Key, Measured, Result, Results, Rollback, Size
 from bench.upgrade.run import Run
@@ -35,6 +35,7 @@ UPGRADES: dict[str, Callable[[Run], Measured]] = {
     ANSIBLE: ansible,
     OURS: ours,
     NO_HOLD: partial(ours, hold=False),
+    PREPARED: partial(ours, prepare=True),
 }
 # In smaller clusters workers are upgraded one at a time, so that the others can run the pods.
 TWO_WORKERS_AT_ONCE_FROM = 4

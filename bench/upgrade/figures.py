@@ -9,7 +9,7 @@ from bench.figures import Figure
 from bench.upgrade.commits import is_commit
 from bench.upgrade.results import Result, Size
 
-DOCUMENTED, ANSIBLE, OURS, NO_HOLD = "documented", "ansible", "ours", "no-hold"
+DOCUMENTED, ANSIBLE, OURS, NO_HOLD, PREPARED = "documented", "ansible", "ours", "no-hold", "prepared"
 REPORTED = "reported"
 RATIO = "ratio"
 
@@ -76,6 +76,8 @@ def _api(result: Result) -> Iterator[Figure]:
 def _seconds(result: Result) -> Iterator[Figure]:
     where = f"{result.size}-{result.way}"
     yield Figure(f"whole-run-{where}", result.measured.seconds, "s", REPORTED)
+    if result.measured.window:
+        yield Figure(f"maintenance-window-{where}", result.measured.window, "s", REPORTED)
     yield Figure(f"kubeadm-on-control-planes-{where}", result.kubeadm, "s", REPORTED)
     if result.measured.estimate:
         yield from estimate_figures(where, result.measured.estimate, result.measured.applied)

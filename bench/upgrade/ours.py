@@ -53,21 +53,25 @@ def roll_back(run: Run) -> float:
     return time.monotonic() - began
 
 
-def ours(run: Run, *, hold: bool = True) -> Measured:
-    """Run `plan` and `apply --yes`. Both are included in the time."""
+def ours(run: Run, *, hold: bool = True, prepare: bool = False) -> Measured:
+    """Run `plan`, optionally `prepare`, and `apply --yes`. All are included in the time."""
     began = time.monotonic()
     plan = make_plan(run)
     if not hold:
         plan.write_text(without_hold(plan.read_text()))
+    if prepare:
+        command(run, "prepare", plan)
+    apply_began = time.monotonic()
     command(run, "apply", plan, "--yes")
-    seconds = time.monotonic() - began
+    ended = time.monotonic()
     past = only_run(run.folder / "state")
     times = times_of(past)
     missing = sorted(set(run.names) - set(times))
     if missing:
         raise LabError(f"the journal has no steps of {', '.join(missing)}")
     return Measured(
-        seconds=seconds,
+        seconds=ended - began,
+        window=ended - apply_began,
         kubeadm={name: times[name].kubeadm for name in run.names},
         nodes={name: times[name].total - times[name].prepare for name in run.names},
         steps=seconds_by_step(past),

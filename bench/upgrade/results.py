@@ -46,6 +46,8 @@ class Measured:
     """what `apply` expected after its checks; None for other methods, and for commits that did not record it"""
     applied: float = 0
     """what it then took"""
+    window: float = 0
+    """the whole command `apply`, without `plan` and `prepare`; only for this tool"""
 
 
 @dataclass(frozen=True, kw_only=True)
