@@ -27,7 +27,7 @@ def main(words: Sequence[str]) -> None:
     cases = [(shape, mib) for shape, mib in (("small", args.pods), ("large", args.secrets)) if mib]
     for number, (shape, mib) in enumerate(cases):
         resource = etcd_data.SHAPES[shape].resource
-        with one_control_plane("the memory of a trial") as lab:
+        with one_control_plane("the memory of a trial", control_plane_mib=0) as lab:
             if number == 0:
                 measure(lab, "empty", TO)
             log(f"creating {mib} MiB of {resource}")

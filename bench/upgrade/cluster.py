@@ -44,6 +44,7 @@ def created(size: Size, source: str, *, keep: bool = False) -> Iterator[Cluster]
         version=Version.parse(FROM),
         also=(Version.parse(TO),),
         source=source,
+        control_plane_mib=0,  # the default is too small for a large etcd
     )
     lab = Lab(spec)
     with lab.hold("a benchmark"):

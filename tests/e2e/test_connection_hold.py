@@ -227,6 +227,7 @@ def test_clients_wait_for_the_revert_of_an_api_server_that_does_not_start(lab, o
     show(probe.availability())
     assert lines_with(output, "kube-apiserver", "max-requests-inflight")
     assert set(probe.availability().reasons) <= {"timeout"}
+    assert len(probe.availability().failures) <= probe.availability().requests / 4
 
 
 def test_batched_audit_events_are_written(lab, operator):

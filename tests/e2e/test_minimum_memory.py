@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.support.background_client import in_background
 from tests.e2e.support.clusters import DOWNLOADED_HOP, new_cluster
 from tests.e2e.support.disturbed_upgrade import assert_clean
-from tests.e2e.support.figures import figure, show
+from tests.e2e.support.figures import figure
 from tests.e2e.support.hops import versions
 from tests.e2e.support.operator import WAIVER, Operator
 from tests.e2e.support.trial_processes import watching_trials
@@ -78,7 +78,7 @@ def test_a_node_with_2_gib_is_upgraded(lab, tmp_path):
     figure("2 GiB: the trial's anonymous memory", trials.peak_mib, "MiB", "reported")
     figure("2 GiB: lowest MemAvailable", trials.least_available_mib, "MiB", "reported")
     assert code == 0, client.output
-    show(f"skipped: {operator.skipped()}")
+    assert operator.skipped() == []
 
     assert versions(lab) == {str(max(lab.spec.versions))}
     assert_clean(lab)

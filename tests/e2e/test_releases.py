@@ -12,6 +12,7 @@ from tests.e2e.support.cluster_state import state
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.support.feature_gate import enable_gate, places_of_gate
 from tests.e2e.support.hops import MARKER, RELEASES, assert_rolled_back, assert_upgraded, etcd_version
+from tests.e2e.support.skipped_work import SLOW_API
 from tests.e2e.support.tutorial_user import TutorialUser
 from tests.effects import recording
 from tests.lab import disasters, tutorial
@@ -39,9 +40,9 @@ REMOVED_GATE = "ElasticIndexedJob"
 
 @pytest.fixture
 def cluster(old, new):
-    with new_cluster(
-        f"the hop from {old} to {new}", 1, 1, version=old, also=(new,), source=OWN_SOURCES, has_endpoint=False
-    ) as lab:
+    spec = {"version": old, "also": (new,), "source": OWN_SOURCES, "has_endpoint": False}
+    # CI overloads the machine, so the node may end a trial, whose retry must then pass.
+    with new_cluster(f"the hop from {old} to {new}", 1, 1, may_skip=[SLOW_API], **spec) as lab:
         workload.deploy(lab, budget=False)
         yield lab
 
@@ -92,6 +93,7 @@ def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its
     sys.stdout.write(f"through the Service: {seen}\n")
     # a request may time out on a slow machine
     assert {"refused", "401", "403", "404"}.isdisjoint(seen.reasons), seen.failures
+    assert len(seen.failures) <= seen.requests / 4, seen
     assert seen.delayed
 
     disasters.damage_etcd(cluster, cp1="log")

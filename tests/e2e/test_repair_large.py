@@ -39,6 +39,7 @@ def lab():
         source=OWN_SOURCES,
         load_balancer=False,
         virtual_ip=True,
+        control_plane_mib=8192,
     ) as lab:
         yield lab
 

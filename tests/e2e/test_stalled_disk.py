@@ -8,6 +8,7 @@ from tests.e2e.support.background_client import in_background
 from tests.e2e.support.clusters import DOWNLOADED_HOP, new_cluster
 from tests.e2e.support.figures import figure, show
 from tests.e2e.support.operator import WAIVER, Operator
+from tests.e2e.support.skipped_work import SLOW_API
 from tests.e2e.support.trial_processes import watching_trials
 from tests.lab import faults
 from tests.support.output import lines_with
@@ -23,7 +24,8 @@ SCENARIO = {
 
 @pytest.fixture(scope="module")
 def lab():
-    with new_cluster("a disk that stalls", 3, 0, disk_gib=20, disk_mib_per_second=250, **DOWNLOADED_HOP) as cluster:
+    disk = {"disk_gib": 20, "disk_mib_per_second": 250}
+    with new_cluster("a disk that stalls", 3, 0, may_skip=[SLOW_API], **disk, **DOWNLOADED_HOP) as cluster:
         yield cluster
 
 

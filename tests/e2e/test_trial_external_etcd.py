@@ -43,7 +43,8 @@ def external(config):
 
 @pytest.fixture(scope="module")
 def lab():
-    with one_control_plane("the trial with an external etcd") as cluster:
+    reasons = ["the external etcd cannot be copied", "authentication enabled", "may not take a snapshot"]
+    with one_control_plane("the trial with an external etcd", may_skip=reasons) as cluster:
         cluster.run("cp1", TAKE_AWAY)
         cluster.wait_ready()
         with config_map(cluster, "kubeadm-config", "ClusterConfiguration", external):

@@ -38,7 +38,8 @@ STEP_MIB = 40
 
 @pytest.fixture(scope="module")
 def lab():
-    with new_cluster("the size of a trial", 1, 1, memory_mib=11 * 1024, disk_gib=30, **DOWNLOADED_HOP) as cluster:
+    limits = {"memory_mib": 11 * 1024, "disk_gib": 30}
+    with new_cluster("the size of a trial", 1, 1, may_skip=["memory"], **limits, **DOWNLOADED_HOP) as cluster:
         etcd_data.keep_cached(cluster)
         etcd_data.fill(cluster.api, SECRETS_MIB)
         cluster.wait_ready()

@@ -42,6 +42,8 @@ def assert_served(name, requests):
         figure(f"typical-{name}-{service}-failed", len(sent.failures), f"of {sent.sent}", "0 for several replicas")
     assert requests["web"].sent > 100
     assert requests["web"].failures == []
+    # A single replica is down while a drain moves it.
+    assert len(requests["solo"].failures) <= requests["solo"].sent / 10
 
 
 def assert_add_ons_work(lab):

@@ -12,7 +12,7 @@ from kubectl_upgrade.report.times import times_of
 from kubectl_upgrade.world.journal import read_entries
 from tests.e2e.support import plain_comparison
 from tests.e2e.support.disturbed_upgrade import NEVER_READY, REPLACE, UpgradeRecord, packages
-from tests.e2e.support.figures import figure
+from tests.e2e.support.figures import assert_available, figure
 from tests.e2e.support.nodes import node_states
 from tests.e2e.support.operator import TO, WAIVER
 from tests.effects import recording
@@ -35,8 +35,6 @@ SCENARIO = {
 # the etcd that kubeadm of version TO installs
 ETCD = "3.7.0"
 KUBERNETES_PACKAGES = {"kubeadm", "kubelet", "kubectl"}
-# the documented procedure on the same lab, from the project's first measurements
-DOCUMENTED_FAILURES, DOCUMENTED_REQUESTS, DOCUMENTED_GAP = 9, 9292, 3.1
 
 
 def test_a_restart_goes_on_after_its_client_was_killed(record: UpgradeRecord) -> None:
@@ -156,11 +154,7 @@ def test_packages_have_the_version_and_keep_their_holds(lab: Lab, record: Upgrad
 
 def test_the_api_stayed_available(record: UpgradeRecord) -> None:
     for report in record.reports:
-        share = report.failures / report.requests
-        documented = DOCUMENTED_FAILURES / DOCUMENTED_REQUESTS
-        figure(f"api-{report.kind}s-failed", 100 * share, "%", f"<= {100 * documented:.3f}")
-        figure(f"api-{report.kind}s-longest-gap", report.longest_gap, "s", f"<= {DOCUMENTED_GAP}")
-        assert report.requests > 200
+        assert_available("api", report)
     assert {report.kind for report in record.reports} == {"read", "write"}
 
 

@@ -29,6 +29,7 @@ SCENARIO = {
     "nodes": ["3+0"],
     "versions": "v1.36 to v1.37",
     "has": ["keepalived"],
+    "alone": True,
 }
 
 SUSPENDED = "/var/lib/upgrade-cp/virtual-ip/suspended"

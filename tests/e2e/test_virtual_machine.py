@@ -62,6 +62,7 @@ def test_a_worker_with_cgroup_v2_and_ipvs_needs_no_waiver_and_keeps_serving(lab:
     with ipvs.requests_through_m1(lab, "web") as requests:
         assert f"is at {TO}" in operator.run("apply", str(plan), "--yes").stderr
     assert _info(lab)["kubeletVersion"] == TO
+    assert [one for one in operator.skipped() if one["step"] != "try-pod"] == []
     # kubeadm has applied the machine's patch again
     assert lab.run("m1", KUBELET).out.split("\n") == ["cgroupDriver: systemd", "failCgroupV1: true", "active", ""]
     assert requests["web"].sent > 100

@@ -121,7 +121,7 @@ def disk_stalled(lab: Lab, node: str) -> Iterator[None]:
 @contextmanager
 def memory_hog(lab: Lab, node: str) -> Iterator[Callable[[int], None]]:
     """Start a process on a node with a memory limit. Each call of the yielded function grows it by that many MiB."""
-    if node not in lab.spec.with_memory_limit:
+    if node not in lab.spec.memory_limits:
         raise LabError(f"{node} has no memory limit, so the process would take the whole machine's memory")
     argv = [*lab.ssh.argv(node), shlex.join(["python3", "-c", HOG])]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:

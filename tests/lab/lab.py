@@ -186,10 +186,10 @@ class Lab:
 
     def resize_memory(self, mib: int) -> None:
         """Change the memory of the running small nodes. Their kubelets restart, as they read the capacity only once."""
-        if not self.spec.with_memory_limit or mib <= 0:
+        if not self.spec.memory_mib or mib <= 0:
             raise LabError("only a cluster that was created with --memory-mib can be resized, and to a positive size")
         with self._alone():
-            for node in self.spec.with_memory_limit:
+            for node in self.spec.small_nodes:
                 memory.limit(node, mib)
                 self.run(node, "systemctl try-restart kubelet")
             self.spec = replace(self.spec, memory_mib=mib)
@@ -261,7 +261,7 @@ class Lab:
         keys.make(self.place)
         keys.write_ssh_files(self.place, self.spec)
         authority.make(self.place)
-        for node in self.spec.with_memory_limit:
+        for node in self.spec.memory_limits:
             memory.serve_meminfo(self.place, self.cache, node)
         disk.make(self.place)
         for node in self.spec.with_own_disk:

@@ -56,8 +56,8 @@ def start(place: Place, spec: Spec, node: Node) -> None:
         return
     (root(place, node) / runc_spec.BOOT_ID.lstrip("/")).write_text(f"{uuid.uuid4()}\n")
     binds = {inside: own / name for inside, name in OFF_OVERLAY.items()}
-    if node.name in spec.with_memory_limit:
-        memory.limit(node.name, spec.memory_mib)
+    if node.name in spec.memory_limits:
+        memory.limit(node.name, spec.memory_limits[node.name])
         binds["/proc/meminfo"] = memory.meminfo(place, node.name)
     namespace = network.NAMESPACES / network.namespace(node.name)
     description = runc_spec.spec(node.name, root(place, node), binds, namespace, cgroups.node(node.name))

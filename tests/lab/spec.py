@@ -93,10 +93,12 @@ class Spec:
     """the layout typical starts with its workloads; otherwise a test calls `typical.deploy_workloads` later"""
     audit: bool = False
     """the API servers log all writes: tests/lab/audit.py"""
+    control_plane_mib: int = 4096
+    """the memory of each control plane node in a container: tests/lab/memory.py; if 0, it shares the machine's"""
     small_nodes: tuple[str, ...] = ("cp1",)
     """the nodes to which `memory_mib` and `disk_gib` apply"""
     memory_mib: int = 0
-    """the memory of each small node: tests/lab/memory.py; if 0, it shares the machine's"""
+    """the memory of each small node; if 0, it has that of other nodes with its role"""
     disk_gib: int = 0
     """the size of each small node's own disk: tests/lab/slow_disk.py; if 0, it shares the disk of all nodes"""
     disk_mib_per_second: int = 60
@@ -118,9 +120,9 @@ class Spec:
         self._check_small_nodes()
 
     def _check_small_nodes(self) -> None:
-        if self.memory_mib < 0 or self.disk_gib < 0 or self.disk_mib_per_second <= 0:
+        if min(self.control_plane_mib, self.memory_mib, self.disk_gib) < 0 or self.disk_mib_per_second <= 0:
             raise ValueError("a node's memory, and the size and speed of its disk, must be positive")
-        for name in (*self.with_memory_limit, *self.with_own_disk):
+        for name in (*self.memory_limits, *self.with_own_disk):
             if self.node(name).virtual:
                 raise ValueError(f"{name} is a virtual machine; only a container can be a small node")
 
@@ -158,8 +160,14 @@ class Spec:
         return self.control_plane_nodes + self.worker_nodes
 
     @property
-    def with_memory_limit(self) -> tuple[str, ...]:
-        return self.small_nodes if self.memory_mib else ()
+    def memory_limits(self) -> dict[str, int]:
+        """The MiB of each node that has a limit."""
+        limits = {}
+        if self.control_plane_mib:
+            limits = {node.name: self.control_plane_mib for node in self.control_plane_nodes if not node.virtual}
+        if self.memory_mib:
+            limits |= dict.fromkeys(self.small_nodes, self.memory_mib)
+        return limits
 
     @property
     def with_own_disk(self) -> tuple[str, ...]:

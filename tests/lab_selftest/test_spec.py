@@ -18,9 +18,9 @@ def test_a_saved_spec_is_loaded_unchanged() -> None:
     assert Spec.from_json(spec.to_json()) == spec
 
 
-def test_only_small_nodes_have_limits() -> None:
+def test_only_control_plane_nodes_and_small_nodes_have_limits() -> None:
     spec = Spec(small_nodes=("cp2", "w1"), memory_mib=2048)
-    assert (spec.with_memory_limit, spec.with_own_disk) == (("cp2", "w1"), ())
+    assert (spec.memory_limits, spec.with_own_disk) == ({"cp1": 4096, "cp2": 2048, "cp3": 4096, "w1": 2048}, ())
     assert Spec.from_json(spec.to_json()) == spec
 
 

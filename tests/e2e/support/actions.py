@@ -27,9 +27,9 @@ NUMBERS = count(1)
 
 
 @contextmanager
-def one_control_plane(who):
+def one_control_plane(who, **options):
     """A cluster of one control plane at FROM, with the packages and images of TO on it."""
-    with new_cluster(who, 1, 0, audit=False) as cluster:
+    with new_cluster(who, 1, 0, audit=False, **options) as cluster:
         act(cluster, "apt-fetch-packages", Version.parse(TO).number, Version.parse(TO).minor_name)
         act(cluster, "pull-images", TO, "registry.k8s.io", "none", "control-plane")
         yield cluster

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 
 from tests.e2e.support.operator import FROM, TO
+from tests.e2e.support.skipped_work import nothing_skipped
 from tests.effects.recording import recorded
 from tests.lab.lab import Lab
 from tests.lab.place import Place
@@ -26,12 +27,14 @@ DOWNLOADED_HOP = {"version": Version(1, 33, 4), "also": (Version(1, 34, 3),), "s
 
 
 @contextmanager
-def new_cluster(purpose: str, control_planes: int, workers: int, **spec) -> Iterator[Lab]:
+def new_cluster(purpose: str, control_planes: int, workers: int, *, may_skip=(), **spec) -> Iterator[Lab]:
     """By default it runs FROM, can install TO, and has a load balancer only if it needs one.
 
     At the end, it fails if the plugin has changed anything that `show --node` does not list. A test that replaces the
     API server's audit flags passes `audit=False`. A cluster with `disk_gib` is not checked, because the recorder
     watches only the shared disk, and would make all nodes wait for one that stalls.
+
+    It also fails if a trial or backup was skipped or ended early, unless `may_skip` has a part of the reason.
     """
     defaults = {
         "version": Version.parse(FROM),
@@ -45,7 +48,7 @@ def new_cluster(purpose: str, control_planes: int, workers: int, **spec) -> Iter
     with lab.hold(purpose):
         try:
             lab.up()
-            with nullcontext() if lab.spec.with_own_disk else recorded(lab, purpose):
+            with nothing_skipped(lab, may_skip), nullcontext() if lab.spec.with_own_disk else recorded(lab, purpose):
                 yield lab
         except Exception:
             save_logs(purpose)

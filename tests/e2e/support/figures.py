@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from bench.figures import Figure
-from tests.lab.probe import Probe
+from tests.lab.probe import Report
 
 PRINTED: list[str] = []
 
@@ -15,11 +15,12 @@ def figure(name: str, value: float, unit: str, goal: str) -> None:
     PRINTED.append(Figure(name, value, unit, goal).line())
 
 
-def availability(name: str, probe: Probe) -> None:
-    """Add how many reads and writes failed, and the longest time without a successful one."""
-    for measured in (probe.read, probe.write):
-        figure(f"{name}-{measured.kind}s-failed", measured.failures, f"of {measured.requests}", "reported")
-        figure(f"{name}-{measured.kind}s-longest-gap", measured.longest_gap, "s", "reported")
+def assert_available(name: str, measured: Report) -> None:
+    """With three control plane nodes, at most 1% of the requests may fail. Also adds their figures."""
+    figure(f"{name}-{measured.kind}s-failed", measured.failures, f"of {measured.requests}", "at most 1%")
+    figure(f"{name}-{measured.kind}s-longest-gap", measured.longest_gap, "s", "reported")
+    assert measured.requests > 100
+    assert measured.failures <= measured.requests / 100, measured.line()
 
 
 def show(text):

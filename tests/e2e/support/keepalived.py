@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kubectl_upgrade.planfile.read import load_checked
 from tests.e2e.support.disturbed_upgrade import assert_clean
-from tests.e2e.support.figures import figure
+from tests.e2e.support.figures import assert_available
 from tests.e2e.support.operator import TO, WAIVER, Operator
 from tests.lab import virtual_ip
 from tests.lab.lab import Lab
@@ -47,10 +47,7 @@ def apply_while_writing(operator: Operator, plan: Path, name: str) -> str:
     with operator.lab.probe(LIGHT) as probe:
         output = operator.run("apply", str(plan), "--yes", "--verbose").stderr
         await_holder(operator.lab)
-    writes = probe.write
-    print(writes.line())  # noqa: T201 - with the causes of failures
-    figure(f"{name}-writes-failed", writes.failures, f"of {writes.requests}", "1 in 500")
-    figure(f"{name}-writes-longest-gap", writes.longest_gap, "s", "4")
+    assert_available(name, probe.write)
     return output
 
 

@@ -11,6 +11,7 @@ from threading import Event
 from kubectl_upgrade.repair.plan_file import load_any
 from tests.e2e.support.figures import figure
 from tests.e2e.support.operator import Operator
+from tests.e2e.support.skipped_work import nothing_skipped
 from tests.lab import faults, snapshots
 from tests.lab.api import Api
 from tests.lab.disasters import ETCDCTL, on_each
@@ -41,7 +42,9 @@ class DisasterLab:
             if self.failures is not None:
                 lab.up()
                 lab.snapshot(_HEALTHY)
-            yield self
+            # A repair takes its backup while the API server may be down.
+            with nothing_skipped(lab, ["a separate copy of kubeadm's ConfigMaps"]):
+                yield self
             if self.session.testsfailed == failures:
                 lab.down()
             else:

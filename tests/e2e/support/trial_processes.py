@@ -34,7 +34,7 @@ class Trials:
         self.units = {}
         """the cgroup of each trial so far, by the name of its unit"""
         self.peak_mib = 0
-        self.least_available_mib = lab.spec.memory_mib
+        self.least_available_mib = lab.spec.memory_limits.get(node, 0)
 
     def sample(self):
         root = cgroups.MOUNTS / "systemd" / cgroups.node(self.node).lstrip("/")
@@ -42,7 +42,7 @@ class Trials:
             if group.stem not in self.units and any(ACTION in _read(pid / "cmdline") for pid in _members(group)):
                 self.units[group.stem] = group
         self.peak_mib = max(self.peak_mib, self.anonymous_mib())
-        if self.node in self.lab.spec.with_memory_limit:
+        if self.node in self.lab.spec.memory_limits:
             self.least_available_mib = min(self.least_available_mib, memory.available_mib(self.lab.place, self.node))
 
     def processes(self):
