@@ -70,7 +70,7 @@ def test_certificates_and_keys_are_saved_wherever_they_are(etcd: Machine) -> Non
         "kube-apiserver": (
             "--etcd-cafile=/in/ca.pem --etcd-certfile=/in/node.pem --etcd-keyfile /in/node-key.pem "
             "--tls-sni-cert-key=/in/sni.crt,/in/sni.key:a.example,b.example --oidc-ca-file=/in/gone.pem "
-            "--audit-log-path=/in/log --log-file=/in/log --token-auth-file="
+            "--audit-log-path=/in/log --log-file=/in/log --token-auth-file= --runtime-config=api/all=true"
         ),
         "kube-controller-manager": "--cluster-signing-key-file=/in/signer.key --root-ca-file=/in/ca.pem",
     }

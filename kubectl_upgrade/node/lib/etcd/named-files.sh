@@ -27,7 +27,7 @@ _file_flags() {
     awk '
         !sub(/^word /, "") { next }
         /^-/ { flag = $0; sub(/=.*/, "", flag); if (!sub(/^[^=]*=/, "")) next }
-        flag !~ /(file|config|certificate|authority|key)$/ || flag ~ /log[-_]file$/ { next }
+        flag !~ /(file|config|certificate|authority|key)$/ || flag ~ /(log[-_]file|runtime[-_]config)$/ { next }
         {
             # CERTIFICATE,KEY:DOMAINS
             if (flag == "--tls-sni-cert-key") { sub(/:.*/, ""); gsub(/,/, "\n") }
