@@ -96,7 +96,7 @@ def test_a_backup_has_a_snapshot_and_a_rollback_is_tried_on_a_new_one(lab):
 def test_a_user_without_the_right_to_a_snapshot_is_told(lab):
     with users(lab):
         code, told = try_control_plane(lab)
-    assert (code, told.startswith("Not tried:")) == (0, True), told
+    assert (code, "Not tried: " in told, "taking a snapshot" in told) == (0, True, False), told
     # Only recent versions of etcd tell an ordinary user whether authentication is enabled.
     assert "authentication enabled" in told or "may not take a snapshot" in told
 

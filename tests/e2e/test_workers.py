@@ -125,6 +125,8 @@ def test_a_removed_flag_stops_the_new_kubelet_from_being_installed(
 ) -> None:
     plan = operator.plan(tmp_path / "p.yaml", *PLAN_FLAGS)
     operator.run("apply", str(plan), "--yes", "--pause-after", "add-ons", code=8)
+    # Until the run has changed a node, the check removed-flags would stop it before w2 tests the flag itself.
+    operator.run("apply", str(plan), "--yes", "--only", "w1", code=8)
     # The running kubelet may be built from the source of TO, so it is not restarted with this flag.
     add = f"s#^KUBELET_EXTRA_ARGS=#&{REMOVED_FLAG}=/proc/sys/kernel/random/boot_id #"
     lab.run("w2", f"sed -i '{add}' {KUBELET_DEFAULTS} && grep -e {REMOVED_FLAG} {KUBELET_DEFAULTS}")
