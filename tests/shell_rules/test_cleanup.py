@@ -127,3 +127,9 @@ def test_only_this_runs_copies_of_etcd_are_deleted_and_only_beside_a_backup(shel
     assert lines_with(clean_up(shell, failing).text, COPIES, said)
     assert shell.names(COPIES) == (OTHERS if deleted else {OWN, *OTHERS})
     assert not shell.exists(f"{KEEP}/kubeadm-copies")
+
+
+def test_a_timeout_is_called_a_timeout(shell):
+    shell.programs(timeout="exit 124")
+    done = shell.act("clean-up", NEW, PREVIOUS)
+    assert (done.code, done.text.startswith("Attention: timeout: ")) == (0, True), done.text

@@ -3,7 +3,7 @@
 # VERSION nor a rollback needs. The lines `Cleaned: …` say what was freed and kept. A failure is only a warning.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime free-space image-import image-removal kubeadm-copies
+include container-runtime free-space image-import image-removal kubeadm-copies time-limits
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PREVIOUS "$2" "v$version_pattern"
@@ -14,7 +14,13 @@ batch=8
 
 # A runtime that hangs must not keep this action running: the next one could not start.
 if [ -z "${UPGRADE_CP_STAGE-}" ]; then
-    UPGRADE_CP_STAGE=limited timeout -k 5 "$((90 * SLOWNESS))" /bin/sh "$0" "$@" || warn "the cleanup did not finish (exit code $?)"
+    UPGRADE_CP_STAGE=limited timeout -k 5 "$((90 * SLOWNESS))" /bin/sh "$0" "$@"
+    code=$?
+    case $code in
+        0) ;;
+        124 | 137) warn "$(report_timeout "$code" 90 "the cleanup" 2>&1)" ;;
+        *) warn "the cleanup did not finish (exit code $code)" ;;
+    esac
     exit 0
 fi
 
