@@ -83,3 +83,24 @@ def test_a_backup_does_not_cause_evictions(etcd):
     set_free_mib(etcd, THRESHOLD_MIB + 2200)
     saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
     assert (saved.code, "threshold" in saved.text) == (0, False), saved.text
+
+
+def test_a_backup_knows_the_kubelets_flags_although_systemd_refuses_other_pid_namespaces(etcd):
+    flags = "--config=/var/lib/kubelet/config.yaml --eviction-hard=nodefs.available<1%,imagefs.available<1%"
+    etcd.write("/kubelet.service", f"[Service]\nExecStart=/usr/bin/kubelet {flags}\n")
+    # /proc is that of the outer namespace, so it has another number for this process.
+    etcd.program(
+        "systemctl",
+        """#!/bin/sh
+        read -r pid _ </proc/self/stat
+        [ "$pid" = $$ ] || { echo 'Failed to connect to bus: No data available' >&2; exit 1; }
+        case "$*" in
+            'show kubelet') echo FragmentPath=/kubelet.service ;;
+            *FragmentPath*) echo /kubelet.service ;;
+        esac
+        """,
+    )
+    says(etcd, size=2 << 30)
+    set_free_mib(etcd, THRESHOLD_MIB + 150)
+    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    assert (saved.code, "threshold" in saved.text) == (0, False), saved.text

@@ -94,7 +94,7 @@ def test_work_does_not_start_unless_it_can_be_watched(shell, failing):
 
 def test_a_repair_is_isolated_but_not_watched(shell):
     done = shell.run("in_repair() { :; }; run_watched 99999999 0 / sh -c 'echo $$; exit 3'; echo $? $memory_shortage")
-    assert (done.text.split(), done.calls) == (["1", "3"], [])
+    assert (done.text.split(), done.calls) == (["1", "3"], ["systemctl show-environment"])
 
 
 def test_a_wait_ends_on_request(shell):

@@ -65,7 +65,27 @@ run_go() {
 
 # kubelet_property NAME: print a property of the kubelet's systemd unit.
 kubelet_property() {
-    systemctl show kubelet --property="$1" --value </dev/null
+    if [ -n "${UPGRADE_CP_KUBELET_UNIT-}" ]; then
+        printf '%s\n' "$UPGRADE_CP_KUBELET_UNIT" | sed -n "s/^$1=//p"
+    else
+        systemctl show kubelet --property="$1" --value </dev/null
+    fi
+}
+
+# Print the variables that systemd passes to all units.
+systemd_environment() {
+    if [ -n "${UPGRADE_CP_SYSTEMD_ENVIRONMENT-}" ]; then
+        printf '%s\n' "$UPGRADE_CP_SYSTEMD_ENVIRONMENT"
+    else
+        timeout "$((3 * SLOWNESS))" systemctl show-environment 2>/dev/null </dev/null
+    fi
+}
+
+# Export the answers for the two functions above, because systemctl cannot reach systemd from another PID namespace.
+export_systemd_answers() {
+    UPGRADE_CP_KUBELET_UNIT=$(timeout "$((10 * SLOWNESS))" systemctl show kubelet 2>/dev/null </dev/null)
+    UPGRADE_CP_SYSTEMD_ENVIRONMENT=$(systemd_environment)
+    export UPGRADE_CP_KUBELET_UNIT UPGRADE_CP_SYSTEMD_ENVIRONMENT
 }
 
 # free_kib DIRECTORY

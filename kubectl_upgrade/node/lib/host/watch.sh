@@ -1,6 +1,6 @@
 # Run a trial, a forecast or a backup, and kill it if it hurts the live control plane. This needs no client.
 
-include kubeconfig local-apiserver watchdog
+include common kubeconfig local-apiserver watchdog
 
 # The exit codes with which an action tells the client why it has ended its work (engine/remote).
 exit_api_slow=79 exit_stopped=80
@@ -15,6 +15,7 @@ run_isolated() {
 
 # _exec_isolated COMMAND…
 _exec_isolated() {
+    export_systemd_answers
     exec unshare --mount --propagation slave --pid --fork --kill-child "$@"
 }
 

@@ -55,8 +55,7 @@ read_configuration() {
 # Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
 proxy_variables() {
     if manifest_value kube-apiserver env | grep -qi '_proxy$'; then
-        timeout "$((3 * SLOWNESS))" systemctl show-environment 2>/dev/null </dev/null |
-            grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
+        systemd_environment | grep -iE '^[a-z_]*_proxy=' | sed "s/=[$]'\(.*\)'\$/=\1/"
     fi
 }
 
