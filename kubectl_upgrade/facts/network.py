@@ -34,6 +34,9 @@ async def _read(cluster: Cluster, nodes: Sequence[str]) -> PodNetwork:
 
 
 def _if_network(daemon_set: Json) -> Json | None:
+    selector = daemon_set["spec"].get("template", {}).get("spec", {}).get("nodeSelector") or {}
+    if selector.get("kubernetes.io/os") == "windows":
+        return None
     is_used = daemon_set.get("status", {}).get("desiredNumberScheduled")
     return daemon_set if is_used and (_is_proxy(daemon_set) or is_network_plugin(daemon_set)) else None
 

@@ -15,7 +15,7 @@ from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
-from kubectl_upgrade.engine.try_pod.network import network_warnings
+from kubectl_upgrade.engine.try_pod.network import network_warnings, without_network
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart
 from kubectl_upgrade.engine.try_pod.runner import PodTestRunner
 from kubectl_upgrade.engine.try_pod.scheduling import PodScheduling, delete_test_pods
@@ -72,6 +72,8 @@ class Preparation:
     guard: LoadGuard = field(default_factory=LoadGuard)
     test_pods: dict[str, PodStart] = field(default_factory=dict)
     """by node name"""
+    disconnected: list[str] = field(default_factory=list)
+    """the nodes on which new pods have no network"""
 
     async def prepare(self) -> None:
         """Prepare all nodes, also after one has failed, but no further control plane node after one was overloaded.
@@ -95,7 +97,9 @@ class Preparation:
         if any(start.network_error for start in self.test_pods.values()):
             cluster = self.world.cluster
             nodes = await retry_api(self.world.clock, partial(read_nodes, cluster))
-            for warning in network_warnings(self.test_pods, await read_pod_network(cluster, nodes)):
+            network = await read_pod_network(cluster, nodes)
+            self.disconnected.extend(without_network(self.test_pods, network, sorted(self.test_pods)))
+            for warning in network_warnings(self.test_pods, network):
                 self.watch(Note(warning))
 
     async def _check_last_node(self) -> None:

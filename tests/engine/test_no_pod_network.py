@@ -13,7 +13,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
-from tests.support.network import TIMEOUT, add_calico, isolate_new_pods, make_unready, repair_calico
+from tests.support.network import TIMEOUT, add_calico, isolate_new_pods, make_unready, repair_calico, set_taints
 from tests.support.operator import Operator, assert_upgraded, changed_nodes, when_noted, when_step_ends
 from tests.support.rollback import rollback_plan
 
@@ -90,6 +90,12 @@ async def test_the_only_good_worker_is_not_drained_into_a_bad_one():
     assert "the pods of w1" in (await refusal(break_calico(cluster(), "w2"))).message
 
 
+async def test_the_only_worker_is_not_drained_into_a_bad_control_plane_node():
+    operator = break_calico(cluster(1), "cp1")
+    set_taints(operator, "cp1")
+    assert "the pods of w1" in (await refusal(operator)).message
+
+
 async def test_without_workers_the_network_pods_decide():
     assert "cp1" in (await refusal(break_calico(cluster(0)))).message
 
@@ -110,7 +116,9 @@ async def test_a_waiver_turns_the_stop_into_a_warning():
 async def test_prepare_names_the_network_pods():
     operator = break_calico(cluster())
     plan = await operator.plan()
-    await Preparation(world=operator.world(), plan=plan, watch=operator.events.append, stop=Stop()).prepare()
+    preparation = Preparation(world=operator.world(), plan=plan, watch=operator.events.append, stop=Stop())
+    await preparation.prepare()
+    assert preparation.disconnected == ["w1", "w2"]
     assert ["calico-agent" in line for line in warnings(operator)] == [True]
 
 

@@ -19,6 +19,7 @@ from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
+from tests.support.network import set_taints
 from tests.support.operator import (
     Operator,
     assert_upgraded,
@@ -43,11 +44,6 @@ def broken(control_planes=1, workers=2, *only):
 def repair(operator):
     for node in operator.model.nodes.values():
         node.pod_network_faults.clear()
-
-
-def set_taints(operator, node, *keys):
-    spec = operator.model.node_object(operator.model.nodes[node])["spec"]
-    spec["taints"] = [{"key": key, "effect": "NoSchedule"} for key in keys]
 
 
 def fill(operator, node):

@@ -1,4 +1,4 @@
-"""Calico in a simulated cluster."""
+"""Calico in a simulated cluster, and which of its nodes receive pods."""
 
 from __future__ import annotations
 
@@ -30,6 +30,11 @@ def isolate_new_pods(model, *nodes):
     """They start and get an address, but reach nothing."""
     for name in nodes or model.nodes:
         model.nodes[name].pod_network_faults |= {"service": TIMEOUT, "dns": "no address"}
+
+
+def set_taints(operator, node, *keys):
+    spec = operator.model.node_object(operator.model.nodes[node])["spec"]
+    spec["taints"] = [{"key": key, "effect": "NoSchedule"} for key in keys]
 
 
 def repair_calico(model):

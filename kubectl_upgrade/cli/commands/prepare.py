@@ -114,10 +114,19 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
             require_safe_drains(plan, forecast, "prepare")
     ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
     notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}{_skipped(preparation)}")
+    _warn_of_broken_network(preparation)
+
+
+def _warn_of_broken_network(preparation: Preparation) -> None:
+    if preparation.disconnected:
+        notify(
+            f"warning: repair the pod network on {some_of(preparation.disconnected)} first (see above); "
+            "apply does not start if evicted pods would have no network"
+        )
 
 
 def _skipped(preparation: Preparation) -> str:
-    """The end of the last line, if a trial or the forecast could not run."""
+    """The end of the summary, if a trial or the forecast could not run."""
     untested = [name for name, node in preparation.found.items() if Tag.NOT_TRIED.texts(node.tried)]
     parts = [f"a trial on {some_of(untested)}"] if untested else []
     if any(forecast.skipped for forecast in preparation.forecasts):

@@ -91,7 +91,8 @@ async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
     targets = {target.name: StageTarget(hop, stage, target) for target in targets_of(run.plan, hop, stage)}
     workers = {name: one for name, one in targets.items() if isinstance(one.target, Worker)}
     await check_earlier_baselines(run, list(workers.values()))
-    if workers and all(name in starts and starts[name].has_network for name in workers):
+    # The pods of an only worker move to a control plane node, which has no baseline.
+    if len(workers) > 1 and all(name in starts and starts[name].has_network for name in workers):
         return
     nodes = await run.api(run.node_list.fresh)
     receivers = _Receivers(run, nodes, _receivers(nodes), starts)
