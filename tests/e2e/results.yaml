@@ -57,6 +57,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:02:17Z', seconds: 1453, cluster: ccee734c, beside: virtual_ip rollback_partial}
   interrupted:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:50:32Z', seconds: 1869, cluster: 349de49c, beside: layouts rollback_single}
+  ipvs_guide:
+  - {outcome: passed, code: 65c4a600a403, commit: 0f044470f2b4, finished: '2027-01-02T20:00:27Z', seconds: 1617, cluster: 2a9bcbe4}
   job:
   - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:47:24Z', seconds: 872, cluster: c5177ac6, beside: three_minors}
   journal:
