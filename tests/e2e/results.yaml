@@ -73,7 +73,7 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:54Z', seconds: 10, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
   layouts:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:49:30Z', seconds: 1806, cluster: 2a98a909, beside: interrupted}
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:46:12Z', seconds: 2371, cluster: 18c4c2f6, beside: trial repair_single trial_external_etcd, skipped: 1 (kube-dns exists)}
   lives:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:55:22Z', seconds: 407}
   lost_plan:
@@ -136,7 +136,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:38Z', seconds: 3, cluster: 8d6fb3b9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:48:13Z', seconds: 456, cluster: 8d6fb3b9}
   repair_single:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:14:09Z', seconds: 752, cluster: 72d3f4b3, beside: lost_quorum}
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:43:09Z', seconds: 911, cluster: 72d3f4b3, beside: layouts}
   reviewed_upgrade:
   - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:18:28Z', seconds: 1333, cluster: 58a69071, beside: kept_settings}
   rhel:
@@ -164,9 +164,9 @@ runs:
   three_minors:
   - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:52:58Z', seconds: 1204, cluster: 049f99ec, beside: job}
   trial:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:36:17Z', seconds: 775, cluster: f3201314, beside: two_step released_plans}
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:27:56Z', seconds: 1273, cluster: f3201314, beside: layouts}
   trial_external_etcd:
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:56:16Z', seconds: 220, cluster: e539f62c, beside: last_lines}
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:48:07Z', seconds: 295, cluster: e539f62c, beside: layouts containerd_tarball}
   trial_size:
   - {outcome: failed, code: 398ffd3a44d2, commit: 261965ae4851, finished: '2027-01-01T10:12:57Z', seconds: 504, cluster: f3201314, explanation: 'The test: after it had written 2 GiB, only 6 GiB of memory were free, and the plugin correctly skipped a trial that needed 13 GiB. It now writes 1 GiB. The pass at cc6bb2060623, beside another lab, proves nothing: 1,529 requests failed, which the test did not check then.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d309f603d7ae, finished: '2027-01-01T10:21:13Z', seconds: 467, cluster: f3201314}
