@@ -33,7 +33,7 @@ runs:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
   containerd_tarball:
-  - {outcome: passed, code: 398ffd3a44d2, commit: ddba48575d02, finished: '2026-12-31T22:32:13Z', seconds: 482, cluster: d5314409}
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
   - {outcome: passed, code: 398ffd3a44d2, commit: be618be36a93, finished: '2027-01-01T04:45:28Z', seconds: 2560}
   five_minors:
@@ -115,6 +115,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:24:09Z', seconds: 472, cluster: 69f0b2b0}
   prepare:
   - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:17:29Z', seconds: 573, cluster: c5177ac6}
+  production_guide:
+  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:57:50Z', seconds: 581, cluster: abf89458, beside: containerd_tarball}
   races:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:42:31Z', seconds: 64}
   rare_actions:
@@ -149,7 +151,7 @@ runs:
   rollback_single:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:12:29Z', seconds: 1378, cluster: 272dabef, beside: interrupted virtual_ip_static_pod}
   rpm:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:43:50Z', seconds: 568, cluster: e7ee4191, beside: rare_actions three_minors}
+  - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
   single_control_plane:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
