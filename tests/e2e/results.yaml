@@ -20,9 +20,10 @@ runs:
   breakages:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:05:12Z', seconds: 1258, cluster: b82c4e5a, beside: repair}
   busy:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:43:04Z', seconds: 32}
+  - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
   chaos:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:48:35Z', seconds: 331}
+  - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240}
   cilium:
   - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
   connection_hold:
@@ -75,7 +76,7 @@ runs:
   layouts:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:46:12Z', seconds: 2371, cluster: 18c4c2f6, beside: trial repair_single trial_external_etcd, skipped: 1 (kube-dns exists)}
   lives:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:55:22Z', seconds: 407}
+  - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-03T00:04:21Z', seconds: 459}
   lost_plan:
   - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
   - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
