@@ -19,7 +19,7 @@ from kubectl_upgrade.engine.loop.offline import finish_in_flight
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight
 from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
-from kubectl_upgrade.engine.remote.fences import fence_control_planes
+from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_workers_missing_from_journal
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
@@ -140,6 +140,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
     await _record_unmanaged_add_ons(run, examined)
     run.note("all steps are done; removing the lock and the files of this run on the nodes")
     await announce_ending(run, "done")
+    await fence_workers_missing_from_journal(run)
     await clean_up(run)
 
 

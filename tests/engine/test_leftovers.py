@@ -26,7 +26,7 @@ from kubectl_upgrade.simulation.restarts import cut_ssh
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.operator import Operator, assert_upgraded, leftovers
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins
 
 
 def _crash_on(node: str, action: str = "apt-install-kubeadm") -> Fault:
@@ -43,6 +43,29 @@ async def test_a_worker_that_was_done_before_a_take_over_is_cleaned(*, twice: bo
     if twice:
         await operator.successor().plan_and_crash(_crash_on("w3"), plan, run)
     await operator.apply(plan, take_over=run)
+    assert await leftovers(operator.model) == []
+    assert_upgraded(operator.model)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("returns", [True, False])
+async def test_a_finished_worker_that_is_unreachable_during_a_takeover_is_cleaned_or_reported(returns):
+    operator = Operator(sample(1, 2))
+    w1 = operator.model.nodes["w1"]
+    plan = await operator.plan_and_crash(_crash_on("w2", "replace-kubelet"))
+    run = await operator.run_id()
+    successor = operator.successor()
+    w1.cut_until = float("inf")
+    if returns:
+        when_stage_begins(successor, "workers", lambda: setattr(w1, "cut_until", 0))
+
+    await successor.apply(plan, take_over=run)
+
+    if not returns:
+        notes = [event.line for event in successor.events if isinstance(event, Note)]
+        assert "cannot reach w1: records of this run may remain there" in notes
+        w1.cut_until = 0
+        await successor.abort(run=run[:8], plan=plan)
     assert await leftovers(operator.model) == []
     assert_upgraded(operator.model)
 

@@ -163,6 +163,20 @@ async def fence_marked_nodes(run: Run, without: frozenset[str] = frozenset(), *,
         run.note(f"cannot reach {some_of(silent, 10)}: records of this run may remain there")
 
 
+async def fence_workers_missing_from_journal(run: Run) -> None:
+    """Do the same for the workers that an incomplete journal does not mention, so that the cleanup includes them.
+
+    An earlier client may have finished a worker that was unreachable when this one took over. Its fence would block the
+    next run.
+    """
+    targets, visited = node_targets(run.plan), run.history.nodes_visited()
+    if run.history.is_complete or all(target.name in visited for target in targets):
+        return
+    existing = {node.uid for node in await run.api(lambda: read_nodes(run.world.cluster))}
+    deleted = {target.name for target in targets if target.uid not in existing}
+    await fence_marked_nodes(run, visited | deleted)
+
+
 def worked_on(node: NodeObject, short_run_id: str) -> bool:
     """Does the Node have this run's label or cordon?"""
     return short_run_id in {node.labels.get(RUN_LABEL), node.annotations.get(CORDON_ANNOTATION)}
