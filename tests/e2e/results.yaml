@@ -23,7 +23,7 @@ runs:
   - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
   chaos:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:48:35Z', seconds: 331}
-  - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240}
+  - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240, explanation: 'The product: with seed 106811822, a finished worker was unreachable during a takeover, and kept the fence of the run. The cleanup now probes such workers again.'}
   cilium:
   - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
   connection_hold:
