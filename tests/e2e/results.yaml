@@ -16,6 +16,11 @@ carried:
   commit: cab371755654
   because: The command that continues a run no longer has --yes, and two comments changed.
   repeat: []
+- old: 65c4a600a403
+  new: bbe707c55db0
+  commit: 8d5c9494f150
+  because: The fix changes only the end of a run whose journal is incomplete, as after a takeover.
+  repeat: [chaos, lives]
 runs:
   breakages:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:05:12Z', seconds: 1258, cluster: b82c4e5a, beside: repair}
