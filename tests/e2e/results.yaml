@@ -22,8 +22,12 @@ carried:
   because: The fix changes only the end of a run whose journal is incomplete, as after a takeover.
   repeat: [chaos, lives]
 runs:
+  air_gap:
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:51:45Z', seconds: 2529, cluster: 8989b724, beside: boot_webhook minimum_memory stops}
+  boot_webhook:
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:28:49Z', seconds: 1151, cluster: ca1e05eb, beside: air_gap}
   breakages:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:05:12Z', seconds: 1258, cluster: b82c4e5a, beside: repair}
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:10:02Z', seconds: 1098, cluster: b82c4e5a, beside: stops}
   busy:
   - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
   chaos:
@@ -97,6 +101,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
   matrix-uutils:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:41:51Z', seconds: 1081}
+  minimum_memory:
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:36:28Z', seconds: 457, cluster: 86d06965, beside: air_gap}
   moved_socket:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
   mutation:
@@ -168,7 +174,7 @@ runs:
   stopped-lives:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2027-01-01T00:01:06Z', seconds: 95}
   stops:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:21:12Z', seconds: 1341, cluster: 72d3f4b3, beside: rollback}
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:58:45Z', seconds: 1336, cluster: 72d3f4b3, beside: air_gap breakages}
   three_minors:
   - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:52:58Z', seconds: 1204, cluster: 049f99ec, beside: job}
   trial:
