@@ -111,7 +111,7 @@ runs:
   one_drain:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:09:32Z', seconds: 1591, cluster: 20a6b22b, beside: workers slow_nodes}
   one_node_script:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:07:56Z', seconds: 534, cluster: 4cbd39a6}
+  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   packaging:
