@@ -31,8 +31,8 @@ runs:
   busy:
   - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
   chaos:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:48:35Z', seconds: 331}
   - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240, explanation: 'The product: with seed 106811822, a finished worker was unreachable during a takeover, and kept the fence of the run. The cleanup now probes such workers again.'}
+  - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:20:39Z', seconds: 126}
   cilium:
   - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
   connection_hold:
@@ -169,6 +169,8 @@ runs:
   slow_nodes:
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:16:39Z', seconds: 1332, cluster: 5954c54d, explanation: 'The test: it had just gained the hops'' check of etcd''s version, which expected the 3.5.12 of kubeadm v1.29.4. v1.28.15 already has 3.5.15, and kubeadm never downgrades etcd.', beside: one_drain}
   - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T02:59:02Z', seconds: 1303, cluster: 5954c54d}
+  stalled_disk:
+  - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
