@@ -184,8 +184,7 @@ runs:
   trial_external_etcd:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:48:07Z', seconds: 295, cluster: e539f62c, beside: layouts containerd_tarball}
   trial_size:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 261965ae4851, finished: '2027-01-01T10:12:57Z', seconds: 504, cluster: f3201314, explanation: 'The test: after it had written 2 GiB, only 6 GiB of memory were free, and the plugin correctly skipped a trial that needed 13 GiB. It now writes 1 GiB. The pass at cc6bb2060623, beside another lab, proves nothing: 1,529 requests failed, which the test did not check then.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: d309f603d7ae, finished: '2027-01-01T10:21:13Z', seconds: 467, cluster: f3201314}
+  - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:41:54Z', seconds: 1016, cluster: 72d3f4b3}
   trial_third_node:
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
