@@ -96,7 +96,7 @@ def test_an_api_server_that_was_down_before_is_not_watched(node):
 def test_a_pause_below_the_limit_is_a_warning(node):
     done = node.run(
         f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include watch
-        usual=10 silence_limit=540 memory_shortage=
+        lasting_slowness=1 usual=10 silence_limit=540 memory_shortage=
         mkdir $_watch_dir; echo finished 420 0 >$_watch_dir/verdict; _report_verdict 0"""
     )
     assert done.code == 0

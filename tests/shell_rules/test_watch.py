@@ -53,6 +53,17 @@ def test_the_limit_follows_from_how_the_api_server_responded_before(shell, respo
     assert not shell.exists(WATCH)
 
 
+@pytest.mark.parametrize(("later", "limit"), [("1 9 9", 500), ("4 4 1", 500), ("3 2 9", 900), ("9 9 9", 1700)])
+def test_a_brief_cpu_spike_does_not_raise_the_limit(shell, later, limit):
+    shell.write({"/api": "ok:0\n", "/slowness": f"{later}\n"})
+    shell.stub("_probe_api kill")
+    shell.define('measure_slowness() { read -r SLOWNESS later </slowness; echo "$later" >/slowness; }')
+    shell.define('_run_watchdog() { record limit "$3"; }')
+    done = shell.run("SLOWNESS=4; run_watched 0 0 '' printenv SLOWNESS")
+    assert f"limit {limit}" in done.calls
+    assert done.text == "4", "the work keeps its own timeouts"
+
+
 @pytest.mark.parametrize(
     ("verdict", "work", "code", "parts"),
     [
@@ -68,7 +79,7 @@ def test_the_limit_follows_from_how_the_api_server_responded_before(shell, respo
 )
 def test_a_verdict_counts_only_if_the_work_was_killed(shell, verdict, work, code, parts):
     shell.write({f"{WATCH}/verdict": f"{verdict}\n"})
-    done = shell.run(f"""SLOWNESS=2 usual=1 silence_limit=900 available_limit=70 memory_shortage=
+    done = shell.run(f"""lasting_slowness=2 usual=1 silence_limit=900 available_limit=70 memory_shortage=
         _report_verdict {work}; code=$?; echo "${{memory_shortage:+shortage: $memory_shortage}}"; exit $code""")
     assert done.code == code
     assert [done.text] == (lines_with(done.text, *parts) if parts else [""])
@@ -114,7 +125,7 @@ def polling(shell):
 
 def test_only_a_ready_api_server_counts_as_responding(polling):
     polling.write({"/api": "ok:0 down:0 ok:0\n"})
-    done = polling.run("SLOWNESS=2 silence_limit=940 live_server=api; _probe_api | wc -l")
+    done = polling.run("lasting_slowness=2 silence_limit=940 live_server=api; _probe_api | wc -l")
     assert done.text == "2"
     assert done.calls[1::3] == ["curl 9 api/readyz"] * 3
     assert done.calls[2::3] == ["sleep 2", "sleep 0.2", "sleep 2"]

@@ -26,6 +26,7 @@ _exec_isolated() {
 # The work of a repair is never killed.
 run_watched() {
     local available_limit="$1" kubelet_limit="$2" stop_file="$3" live_server usual=0 silence_limit=0 work helpers='' guard work_code
+    local lasting_slowness=1
     shift 3
     memory_shortage=''
     if in_repair; then
@@ -35,8 +36,9 @@ run_watched() {
     rm -rf "$_watch_dir"
     (umask 077 && mkdir -p "$_watch_dir/memory" && : >"$_watch_dir/responses") || fail_to_write "$_watch_dir"
     if _measure_api; then
+        lasting_slowness=$(_least_slowness)
         # Leaders give up their Leases after 10 s. This limit is fixed now, because the work's own load would raise it.
-        silence_limit=$((100 + 400 * SLOWNESS + 4 * usual))
+        silence_limit=$((100 + 400 * lasting_slowness + 4 * usual))
     fi
     # All processes of the work inherit the lock, so it is free when the last one is gone.
     (flock 7 && _exec_isolated "$@") 7>"$_watch_dir/work" &
@@ -91,12 +93,25 @@ _measure_api() {
     done
 }
 
+# Print the lowest of several measurements. A brief CPU spike, such as the client's next login, can raise a single one. That does no
+# harm to a timeout, but here it would let the live control plane suffer for longer.
+_least_slowness() {
+    local least="$SLOWNESS"
+    for _ in 1 2 3; do
+        [ "$least" -gt 1 ] || break
+        /bin/sleep 0.2
+        measure_slowness
+        [ "$SLOWNESS" -ge "$least" ] || least=$SLOWNESS
+    done
+    echo "$least"
+}
+
 # Print a line for each response. On a thrashing node this loop may hang, which the watchdog treats like a silent API server.
 _probe_api() {
     while kill -0 "$work"; do
         if _api_responds "$((silence_limit / 100))"; then
             echo
-            /bin/sleep "$SLOWNESS"
+            /bin/sleep "$lasting_slowness"
         else
             /bin/sleep 0.2
         fi
@@ -141,7 +156,7 @@ _report_verdict() {
         eviction) memory_shortage="memory.available fell to $left MiB, which is close to the kubelet's eviction threshold" ;;
     esac
     if [ "$silence_limit" != 0 ] && [ "${longest:-0}" -ge "$((silence_limit * 2 / 3))" ]; then
-        warn "the live API server took up to $(_as_seconds $((longest - 100 * SLOWNESS))) to respond; $before"
+        warn "the live API server took up to $(_as_seconds $((longest - 100 * lasting_slowness))) to respond; $before"
     fi
     [ -z "$memory_shortage" ] || return 1
     return "$1"
