@@ -170,7 +170,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:16:39Z', seconds: 1332, cluster: 5954c54d, explanation: 'The test: it had just gained the hops'' check of etcd''s version, which expected the 3.5.12 of kubeadm v1.29.4. v1.28.15 already has 3.5.15, and kubeadm never downgrades etcd.', beside: one_drain}
   - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T02:59:02Z', seconds: 1303, cluster: 5954c54d}
   stalled_disk:
-  - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a}
+  - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a, explanation: 'The product: a trial ended after 10.5 s, and its retry after 7.1 s. The watchdog had waited exactly 4 s longer, as it does if a single CPU measurement rates the node as slow. It now uses the lowest of several.'}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
