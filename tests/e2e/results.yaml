@@ -21,6 +21,11 @@ carried:
   commit: 8d5c9494f150
   because: The fix changes only the end of a run whose journal is incomplete, as after a takeover.
   repeat: [chaos, lives]
+- old: bbe707c55db0
+  new: bdac1e2ee2d0
+  commit: a98e18acd6d7
+  because: The fix matters only if a live API server stops responding for over 4 s during a trial or backup. In trial_size, the slowest request took 2.3 s.
+  repeat: [stalled_disk, minimum_memory]
 runs:
   air_gap:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:51:45Z', seconds: 2529, cluster: 8989b724, beside: boot_webhook minimum_memory stops}
