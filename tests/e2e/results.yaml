@@ -33,6 +33,8 @@ runs:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:28:49Z', seconds: 1151, cluster: ca1e05eb, beside: air_gap}
   breakages:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:10:02Z', seconds: 1098, cluster: b82c4e5a, beside: stops}
+  broken_network:
+  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:57:32Z', seconds: 635, cluster: '23847864', beside: workers}
   busy:
   - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
   chaos:
@@ -176,6 +178,7 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T02:59:02Z', seconds: 1303, cluster: 5954c54d}
   stalled_disk:
   - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a, explanation: 'The product: a trial ended after 10.5 s, and its retry after 7.1 s. The watchdog had waited exactly 4 s longer, as it does if a single CPU measurement rates the node as slow. It now uses the lowest of several.'}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:46:57Z', seconds: 267, cluster: 77a7142a}
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
