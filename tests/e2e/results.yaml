@@ -47,8 +47,7 @@ runs:
   containerd:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:26:31Z', seconds: 592, cluster: 3ce8b207}
   containerd_recovery:
-  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:36Z', seconds: 2, cluster: ac225ad0, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:34:29Z', seconds: 440, cluster: ac225ad0, beside: workers}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:15:23Z', seconds: 505, cluster: ac225ad0, beside: last_lines lost_plan}
   containerd_tarball:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
@@ -87,8 +86,7 @@ runs:
   lab:
   - {outcome: passed, code: 398ffd3a44d2, commit: da429433c7b3, finished: '2027-01-01T12:57:06Z', seconds: 769, cluster: 2b0c557c}
   last_lines:
-  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:54Z', seconds: 10, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:57:11Z', seconds: 352, cluster: e9ac83b2, beside: prepare trial_external_etcd}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:13:33Z', seconds: 427, cluster: e9ac83b2, beside: minimum_memory containerd_recovery}
   layouts:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:46:12Z', seconds: 2371, cluster: 18c4c2f6, beside: trial repair_single trial_external_etcd, skipped: 1 (kube-dns exists)}
   lives:
@@ -109,7 +107,7 @@ runs:
   matrix-uutils:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:41:51Z', seconds: 1081}
   minimum_memory:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:36:28Z', seconds: 457, cluster: 86d06965, beside: air_gap}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:55Z', seconds: 562, cluster: 86d06965, beside: workers last_lines}
   moved_socket:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
   mutation:
@@ -214,7 +212,7 @@ runs:
   waves:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:07:16Z', seconds: 32}
   workers:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:54:25Z', seconds: 1670, cluster: abf89458, beside: hardened one_drain}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:26Z', seconds: 1170, cluster: abf89458, beside: broken_network minimum_memory}
   workloads:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:22:26Z', seconds: 495, cluster: e9ac83b2, beside: lost_quorum}
   world:
