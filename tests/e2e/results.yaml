@@ -55,7 +55,7 @@ runs:
   five_minors:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
   forecast:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:34:22Z', seconds: 427, cluster: abf89458, beside: rare_actions}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
   fuzz:
   - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:08:10Z', seconds: 55}
   gate-mutation:
@@ -80,7 +80,7 @@ runs:
   journal:
   - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:41:28Z', seconds: 532}
   jump-host:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:06:44Z', seconds: 50}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
   kept_settings:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:26:33Z', seconds: 1057, cluster: 1a4c1b2a, beside: hardened}
   lab:
@@ -92,8 +92,7 @@ runs:
   lives:
   - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-03T00:04:21Z', seconds: 459}
   lost_plan:
-  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:41Z', seconds: 2, cluster: e9ac83b2, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:46:58Z', seconds: 401, cluster: e9ac83b2, beside: workers}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
   lost_quorum:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:27:15Z', seconds: 1569, cluster: 836dda81, beside: single_control_plane repair_single workloads rare_actions}
   machine-deployments:
@@ -123,8 +122,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
   plain_binaries:
-  - {outcome: failed, code: a2d381640d97, commit: 6cee5f40b9fd, finished: '2026-12-31T14:26:39Z', seconds: 2, cluster: 861557c1, explanation: 'The test: the second lab ran go mod download without a network, so no cluster was created. It now uses the machine''s network for that.', beside: workers}
-  - {outcome: passed, code: a2d381640d97, commit: a52f3218b8bf, finished: '2026-12-31T14:40:16Z', seconds: 345, cluster: 861557c1, beside: workers}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:
   - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
   preflight:
@@ -135,7 +133,7 @@ runs:
   production_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:57:50Z', seconds: 581, cluster: abf89458, beside: containerd_tarball}
   races:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:42:31Z', seconds: 64}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:43Z', seconds: 33}
   rare_actions:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:35:01Z', seconds: 754, cluster: f3201314, beside: lost_quorum forecast rpm}
   refusals:
@@ -196,7 +194,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:32:50Z', seconds: 2547, cluster: 836dda81, beside: trial_size}
   try_pod:
-  - {outcome: passed, code: a2d381640d97, commit: cca4c342ea69, finished: '2026-12-31T15:07:11Z', seconds: 541, cluster: e9ac83b2, beside: rpm}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:26:58Z', seconds: 693, cluster: e9ac83b2, beside: lost_plan forecast}
   two_step:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
@@ -210,7 +208,7 @@ runs:
   virtual_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
   waves:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:07:16Z', seconds: 32}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:21Z', seconds: 38}
   workers:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:26Z', seconds: 1170, cluster: abf89458, beside: broken_network minimum_memory}
   workloads:
