@@ -12,10 +12,12 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryFile
 from typing import Any, NamedTuple
 
 ROUNDS = 5
 MIB = 2**20
+_MEASURE = Path(__file__).with_name("measure.py")
 
 
 class Figure(NamedTuple):
@@ -82,13 +84,19 @@ def run_measured(
     exit_code: int = 0,
 ) -> Usage:
     """Run a command, with stdout in the file `out`. Raises CalledProcessError on an unexpected exit code."""
-    began = time.perf_counter()
-    with open(out or os.devnull, "wb") as stdout:  # noqa: PTH123 - a path or the null device
-        environment = {**os.environ, **(env or {})}
-        program = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=environment)
-        _, status, used = os.wait4(program.pid, 0)
-    seconds = time.perf_counter() - began
-    program.returncode = os.waitstatus_to_exitcode(status)
-    if program.returncode != exit_code:
-        raise subprocess.CalledProcessError(program.returncode, [str(word) for word in argv])
-    return Usage(seconds, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024 / MIB)
+    words = [str(word) for word in argv]
+    with open(out or os.devnull, "wb") as stdout, TemporaryFile() as report:  # noqa: PTH123 - a path or the null device
+        subprocess.run(
+            [sys.executable, "-I", "-S", _MEASURE, str(report.fileno()), *words],
+            stdin=subprocess.DEVNULL,
+            stdout=stdout,
+            stderr=stderr,
+            env={**os.environ, **(env or {})},
+            pass_fds=[report.fileno()],
+            check=True,
+        )
+        report.seek(0)
+        code, seconds, cpu_seconds, kib = report.read().split()
+    if int(code) != exit_code:
+        raise subprocess.CalledProcessError(int(code), words)
+    return Usage(float(seconds), float(cpu_seconds), int(kib) * 1024 / MIB)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import resource
 import shutil
 import subprocess
 import sys
@@ -102,7 +101,6 @@ def measure(lab: Lab, rounds: int) -> Measured:
             kubectl.append(programs.run(programs.kubectl(lab.kubeconfig)))
             plan.append(programs.run(programs.plan(lab.kubeconfig)))
             kubeadm.append(programs.run(programs.kubeadm()))
-        _check_memory(plan)
         return Measured(
             nodes=len(lab.nodes),
             plan=[usage.seconds for usage in plan],
@@ -139,13 +137,6 @@ def _count_calls(programs: Programs) -> Mapping[str, int]:
 
 def _count_logins(lab: Lab) -> int:
     return sum(int(lab.run(node.name, COUNT_LOGINS).out) for node in lab.nodes)
-
-
-def _check_memory(plans: Sequence[Usage]) -> None:
-    """Fail if the memory figure of `plan` is unusable: a child's reported peak is never below its parent's."""
-    own = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    if min(usage.mib for usage in plans) <= own:
-        raise LabError(f"the memory of plan cannot be measured, as the benchmark itself uses {own:.0f} MiB")
 
 
 def _parser() -> argparse.ArgumentParser:

@@ -35,8 +35,10 @@ def test_functions_are_timed_in_turn() -> None:
 @pytest.mark.slow
 def test_a_program_is_measured(tmp_path: Path) -> None:
     out = tmp_path / "out"
-    text = "data = bytearray(50_000_000); print(len(data))"
+    text = "data = b'x' * 50_000_000; print(len(data))"
+    own_memory = b"x" * 250_000_000  # must not count as the program's
     ended = run_measured([sys.executable, "-c", text], out)
+    del own_memory
     assert out.read_text() == "50000000\n"
     assert 50 < ended.mib < 200
     assert ended.cpu_seconds > 0
