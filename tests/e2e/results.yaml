@@ -57,9 +57,9 @@ runs:
   forecast:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
   fuzz:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:08:10Z', seconds: 55}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:36:10Z', seconds: 29}
   gate-mutation:
-  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:58:37Z', seconds: 112}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:35:37Z', seconds: 52}
   hardened:
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:43:00Z', seconds: 2045, cluster: 349de49c, explanation: 'The test: it had been merged with two_step, whose snapshot reboots all nodes. This cluster''s webhook then blocked the token of kube-proxy, without which the webhook is unreachable. The merge was reverted.', beside: kept_settings workers}
   - {outcome: passed, code: 398ffd3a44d2, commit: c9dda6c21f87, finished: '2027-01-02T02:37:17Z', seconds: 641, cluster: 349de49c}
@@ -78,7 +78,7 @@ runs:
   job:
   - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:47:24Z', seconds: 872, cluster: c5177ac6, beside: three_minors}
   journal:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:41:28Z', seconds: 532}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:39:59Z', seconds: 227}
   jump-host:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
   kept_settings:
@@ -90,7 +90,7 @@ runs:
   layouts:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:46:12Z', seconds: 2371, cluster: 18c4c2f6, beside: trial repair_single trial_external_etcd, skipped: 1 (kube-dns exists)}
   lives:
-  - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-03T00:04:21Z', seconds: 459}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:31:41Z', seconds: 185}
   lost_plan:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
   lost_quorum:
@@ -147,7 +147,7 @@ runs:
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   repair-matrix:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2026-12-31T23:59:31Z', seconds: 249}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:34:43Z', seconds: 129}
   repair_large:
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:19Z', seconds: 5, cluster: 8d6fb3b9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:38Z', seconds: 3, cluster: 8d6fb3b9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
@@ -178,7 +178,7 @@ runs:
   stock_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
   stopped-lives:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 078eba0de32b, finished: '2027-01-01T00:01:06Z', seconds: 95}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:32:30Z', seconds: 45}
   stops:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:58:45Z', seconds: 1336, cluster: 72d3f4b3, beside: air_gap breakages}
   three_minors:
