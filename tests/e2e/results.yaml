@@ -167,6 +167,8 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:12:29Z', seconds: 1378, cluster: 272dabef, beside: interrupted virtual_ip_static_pod}
   rpm:
   - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
+  shell-mutation:
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:51:14Z', seconds: 671}
   single_control_plane:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
