@@ -160,7 +160,7 @@ runs:
   - {outcome: timed-out, code: 398ffd3a44d2, commit: dee76560d677, finished: '2026-12-31T18:50:49Z', seconds: 397, cluster: f9316da9, explanation: 'The run''s own limit: it was started with --minutes 6.5. The upgrade had passed, and the rollback was interrupted after about two minutes, so its result is unknown.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:19:19Z', seconds: 412, cluster: f9316da9}
   rollback:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:29:13Z', seconds: 1823, cluster: 349de49c, beside: stops health_gate}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:23:09Z', seconds: 1604, cluster: 349de49c, beside: slow_nodes single_control_plane}
   rollback_partial:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:04:04Z', seconds: 1065, cluster: 836dda81, beside: hops_oldest hops_downloaded}
   rollback_single:
@@ -172,8 +172,7 @@ runs:
   single_control_plane:
   - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
   slow_nodes:
-  - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:16:39Z', seconds: 1332, cluster: 5954c54d, explanation: 'The test: it had just gained the hops'' check of etcd''s version, which expected the 3.5.12 of kubeadm v1.29.4. v1.28.15 already has 3.5.15, and kubeadm never downgrades etcd.', beside: one_drain}
-  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T02:59:02Z', seconds: 1303, cluster: 5954c54d}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:20:30Z', seconds: 1446, cluster: 5954c54d, beside: rollback}
   stalled_disk:
   - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a, explanation: 'The product: a trial ended after 10.5 s, and its retry after 7.1 s. The watchdog had waited exactly 4 s longer, as it does if a single CPU measurement rates the node as slow. It now uses the lowest of several.'}
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:46:57Z', seconds: 267, cluster: 77a7142a}
