@@ -139,7 +139,7 @@ runs:
   refusals:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:42:17Z', seconds: 345, cluster: 69f0b2b0}
   released_plans:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T18:01:05Z', seconds: 1720, cluster: 349de49c, beside: trial single_control_plane}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
   renewal:
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:07Z', seconds: 5, cluster: e7d503f9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:35Z', seconds: 4, cluster: e7d503f9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
@@ -170,7 +170,7 @@ runs:
   shell-mutation:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:51:14Z', seconds: 671}
   single_control_plane:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:01:36Z', seconds: 1518, cluster: c5177ac6, beside: released_plans lost_quorum}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:42:19Z', seconds: 1308, cluster: c5177ac6, beside: rollback released_plans}
   slow_nodes:
   - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:20:30Z', seconds: 1446, cluster: 5954c54d, beside: rollback}
   stalled_disk:
