@@ -64,7 +64,7 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:43:00Z', seconds: 2045, cluster: 349de49c, explanation: 'The test: it had been merged with two_step, whose snapshot reboots all nodes. This cluster''s webhook then blocked the token of kube-proxy, without which the webhook is unreachable. The merge was reverted.', beside: kept_settings workers}
   - {outcome: passed, code: 398ffd3a44d2, commit: c9dda6c21f87, finished: '2027-01-02T02:37:17Z', seconds: 641, cluster: 349de49c}
   health_gate:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T16:44:12Z', seconds: 1380, cluster: 1c8dd30d, beside: rollback repair}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:02:41Z', seconds: 1222, cluster: 1c8dd30d, beside: released_plans interrupted}
   hops_compiled:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:45:51Z', seconds: 1924, cluster: 122cb486, beside: moved_socket}
   hops_newest:
@@ -72,7 +72,7 @@ runs:
   hops_oldest:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:02:17Z', seconds: 1453, cluster: ccee734c, beside: virtual_ip rollback_partial}
   interrupted:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T20:50:32Z', seconds: 1869, cluster: 349de49c, beside: layouts rollback_single}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:03:31Z', seconds: 1210, cluster: 349de49c, beside: health_gate one_restart}
   ipvs_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 0f044470f2b4, finished: '2027-01-02T20:00:27Z', seconds: 1617, cluster: 2a9bcbe4}
   job:
