@@ -201,7 +201,7 @@ runs:
   typical:
   - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:09:48Z', seconds: 1922, cluster: 68142df9}
   upgrade:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:36:32Z', seconds: 1248, cluster: 6b83e617}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:05:33Z', seconds: 2428, cluster: 6b83e617}
   virtual_ip:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
   virtual_ip_static_pod:
