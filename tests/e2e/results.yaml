@@ -199,7 +199,7 @@ runs:
   two_step:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
   typical:
-  - {outcome: passed, code: 398ffd3a44d2, commit: c59bff34fbd9, finished: '2027-01-01T18:09:48Z', seconds: 1922, cluster: 68142df9}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:40:17Z', seconds: 2083, cluster: 68142df9}
   upgrade:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:05:33Z', seconds: 2428, cluster: 6b83e617}
   virtual_ip:
