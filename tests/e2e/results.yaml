@@ -43,7 +43,7 @@ runs:
   cilium:
   - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
   connection_hold:
-  - {outcome: passed, code: f1b21c63ea81, commit: a3eac9b51faa, finished: '2026-12-31T12:39:08Z', seconds: 1144, cluster: b82c4e5a}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 248b01819158, finished: '2027-01-03T08:04:42Z', seconds: 1465, cluster: b82c4e5a}
   containerd:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:26:31Z', seconds: 592, cluster: 3ce8b207}
   containerd_recovery:
