@@ -5,7 +5,7 @@ from pathlib import Path
 
 from tests.lab.disk import mounts
 from tests.lab.host import run
-from tests.lab.spec import GATEWAY, Node, Spec
+from tests.lab.spec import API_PORT, GATEWAY, Node, Spec
 
 PREFIX = "ucp-"
 BRIDGE = f"{PREFIX}lab"
@@ -52,9 +52,12 @@ def add_nat_router(spec: Spec, node: Node, address: str) -> None:
     _ip(f"link add {name} type veth peer name eth0 netns {name}\nlink set {name} master {BRIDGE} up")
     routes = (f"route add {one.pods} via {one.address}" for one in spec.nodes)
     _ip("\n".join((f"addr add {address}/24 dev eth0", "link set eth0 up", *routes)), "-n", name)
+    # kube-proxy gives a connection any source port above 1023. If the node connects to its own API server from that
+    # server's port, and the router keeps the port, the packets look like replies, and the client talks to itself.
     translate = f"""
         echo 1 >/proc/sys/net/ipv4/ip_forward
         iptables -t nat -A PREROUTING -d {address} -j DNAT --to-destination {node.address}
+        iptables -t nat -A POSTROUTING -p tcp --sport {API_PORT} -j MASQUERADE --to-ports 32768-60999
         iptables -t nat -A POSTROUTING -j MASQUERADE
     """
     run(["ip", "netns", "exec", name, "sh", "-ec", translate])
