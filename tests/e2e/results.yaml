@@ -157,9 +157,8 @@ runs:
   reviewed_upgrade:
   - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:18:28Z', seconds: 1333, cluster: 58a69071, beside: kept_settings}
   rhel:
-  - {outcome: timed-out, code: 398ffd3a44d2, commit: dee76560d677, finished: '2026-12-31T18:50:49Z', seconds: 397, cluster: f9316da9, explanation: 'The run''s own limit: it was started with --minutes 6.5. The upgrade had passed, and the rollback was interrupted after about two minutes, so its result is unknown.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:19:19Z', seconds: 412, cluster: f9316da9}
   - {outcome: failed, code: bdac1e2ee2d0, commit: 43b352c197eb, finished: '2027-01-03T08:15:52Z', seconds: 671, cluster: f9316da9}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: bdbdb070f983, finished: '2027-01-03T08:27:27Z', seconds: 614, cluster: f9316da9}
   rollback:
   - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:23:09Z', seconds: 1604, cluster: 349de49c, beside: slow_nodes single_control_plane}
   rollback_partial:
