@@ -125,7 +125,7 @@ runs:
   plain_binaries:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:
-  - {outcome: passed, code: b0f8c8720638, commit: 67dd6fb43dab, finished: '2026-12-31T13:18:32Z', seconds: 740, cluster: f3201314}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T10:29:00Z', seconds: 1075, cluster: f3201314, beside: two_step repair}
   preflight:
   - {outcome: failed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:15:44Z', seconds: 283, cluster: 69f0b2b0, explanation: 'The test: its cluster had just changed to the real kubeadm v1.36, which installs etcd 3.6.8, and it did not expect the correct warning that etcd 3.7 needs 3.6.11 first.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:24:09Z', seconds: 472, cluster: 69f0b2b0}
@@ -198,7 +198,7 @@ runs:
   try_pod:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:26:58Z', seconds: 693, cluster: e9ac83b2, beside: lost_plan forecast}
   two_step:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:32:25Z', seconds: 1469, cluster: 836dda81, beside: one_restart trial}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:26:38Z', seconds: 2858, cluster: 836dda81, beside: one_restart power_cut}
   typical:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:40:17Z', seconds: 2083, cluster: 68142df9}
   upgrade:
