@@ -165,7 +165,7 @@ runs:
   rollback_partial:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:04:04Z', seconds: 1065, cluster: 836dda81, beside: hops_oldest hops_downloaded}
   rollback_single:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:12:29Z', seconds: 1378, cluster: 272dabef, beside: interrupted virtual_ip_static_pod}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:00:25Z', seconds: 1882, cluster: 272dabef, beside: repair}
   rpm:
   - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
   shell-mutation:
