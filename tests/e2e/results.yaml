@@ -82,7 +82,7 @@ runs:
   jump-host:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
   kept_settings:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:26:33Z', seconds: 1057, cluster: 1a4c1b2a, beside: hardened}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: f6c7ddcac15e, finished: '2027-01-03T11:18:05Z', seconds: 1058, cluster: 1a4c1b2a, beside: repair}
   lab:
   - {outcome: passed, code: 398ffd3a44d2, commit: da429433c7b3, finished: '2027-01-01T12:57:06Z', seconds: 769, cluster: 2b0c557c}
   last_lines:
