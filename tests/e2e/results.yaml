@@ -214,6 +214,6 @@ runs:
   workers:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:26Z', seconds: 1170, cluster: abf89458, beside: broken_network minimum_memory}
   workloads:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:22:26Z', seconds: 495, cluster: e9ac83b2, beside: lost_quorum}
+  - {outcome: passed, code: bdac1e2ee2d0, commit: ab436f695455, finished: '2027-01-03T11:30:53Z', seconds: 765, cluster: e9ac83b2, beside: repair}
   world:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:47:25Z', seconds: 308, cluster: 69f0b2b0}
