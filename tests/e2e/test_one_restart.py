@@ -51,7 +51,7 @@ STARTED = "ps --no-headers -o comm,lstart -C etcd,kube-apiserver,kubelet"
 
 @pytest.fixture(scope="module")
 def single():
-    with new_cluster("restarts that fail", 1, 1) as lab:
+    with new_cluster("restarts that fail", 1, 1, may_skip=["$(ADDRESS)"]) as lab:
         lab.snapshot(FRESH)
         yield lab
 
