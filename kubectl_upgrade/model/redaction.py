@@ -47,7 +47,8 @@ _IN_SINGLE_QUOTES = (
     rf"(?!\*\*\*)(?:[^\n\"'\\]|'\\{{1,8}}''|'\\?\"'\\?\"'|''|\\\\|\\\"|\\'(?!\s|$)|\\|\"(?!{_AFTER_STRING}))+"
 )
 # Each time that a text is quoted again, its backslashes double, and its quotes get one more.
-_IN_DOUBLE_QUOTES = r"(?!\*\*\*)(?:[^\n\"\\]|(?P=escape){2}\\[\"\\]|\\++(?!\"))+"
+# "$(kubeadm …)" in a suggested command only says how to get the secret. Other commands, such as echo, may contain it.
+_IN_DOUBLE_QUOTES = r"(?!\*\*\*|\$\(kubeadm )(?:[^\n\"\\]|(?P=escape){2}\\[\"\\]|\\++(?!\"))+"
 _DOUBLE_QUOTE = r"(?P<escape>\\{0,7})\""
 _ANY_QUOTE = r"(?:\\{0,7}\"|')"
 

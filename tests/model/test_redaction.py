@@ -1,5 +1,6 @@
 """What the redactor hides in logs and errors, and what it must leave."""
 
+import ast
 import base64
 import json
 import shlex
@@ -10,6 +11,7 @@ from random import Random
 
 import pytest
 
+from kubectl_upgrade.model import redaction
 from kubectl_upgrade.model.redaction import Redactor, redacted
 from kubectl_upgrade.rules import add_ons
 from tests.support.planted_secrets import LOG_LINES, made_up_secret
@@ -38,6 +40,8 @@ CAUSE = "} start failed in pod api_shop(0b7d): ErrImagePull: not found"
         ("db:\n  password: can ary\n  token: canary\n  port: 1", "db:\n  password: ***\n  token: ***\n  port: 1"),
         ("login with password: canary7 failed", "login with password: *** failed"),
         ("kubeadm join --token canary --discovery-token=canary x", "kubeadm join --token *** --discovery-token=*** x"),
+        ('PASSWORD="$(echo canary)"', 'PASSWORD="***"'),
+        ('--token "$(kubeadm config --token canary x)"', '--token "$(kubeadm config --token *** x)"'),
         (f"{SPEC}Command:[sh -c a\nlog canary\nlog b],{CAUSE}", f"{SPEC}***{CAUSE}"),
         (f"{SPEC}Args:[canary\nstate active", f"{SPEC}***\nstate active"),
         ("failed to unmarshal value, key: 1, value: canary\nnext", "failed to unmarshal value, key: ***\nnext"),
@@ -73,6 +77,26 @@ def test_secrets_are_recognized_by_their_form(text, left):
 )
 def test_what_an_operator_needs_is_left(text):
     assert redacted(text) == text
+
+
+def phrases(node):
+    """The string literals of several words below an AST node, with a node's name for each value of an f-string."""
+    if isinstance(node, ast.JoinedStr):
+        texts = ["".join(part.value if isinstance(part, ast.Constant) else "cp1" for part in node.values)]
+    elif isinstance(node, ast.Constant):
+        texts = [str(node.value)]
+    else:
+        texts = [text for child in ast.iter_child_nodes(node) for text in phrases(child)]
+    return [text for text in texts if " " in text]
+
+
+def test_the_plugins_own_messages_are_not_changed():
+    """All output is redacted, including the commands that it suggests."""
+    redactor = Path(redaction.__file__)
+    sources = [path for path in redactor.parents[1].rglob("*.py") if path != redactor]
+    texts = [text for path in sources for text in phrases(ast.parse(path.read_text()))]
+    assert any("--certificate-key" in text for text in texts)
+    assert [redacted(text) for text in texts if redacted(text) != text] == []
 
 
 def test_the_sources_of_rules_stay_valid_links():
