@@ -26,6 +26,11 @@ carried:
   commit: a98e18acd6d7
   because: The fix matters only if a live API server stops responding for over 4 s during a trial or backup. In trial_size, the slowest request took 2.3 s.
   repeat: [stalled_disk, minimum_memory]
+- old: bdac1e2ee2d0
+  new: 5ec3e7d24c5f
+  commit: 6a65484f57bc
+  because: The fix changes only the redaction of a quoted value that begins with a call of kubeadm, which one message of a repair contains.
+  repeat: [repair, repair-matrix, fuzz]
 runs:
   air_gap:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:51:45Z', seconds: 2529, cluster: 8989b724, beside: boot_webhook minimum_memory stops}
@@ -118,7 +123,7 @@ runs:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
-  - {outcome: failed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:11:03Z', seconds: 1922, cluster: c5177ac6, beside: two_step}
+  - {outcome: failed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:11:03Z', seconds: 1922, cluster: c5177ac6, explanation: 'The test: it puts a variable into a flag on purpose, but did not declare that the trial is then skipped. Its eight tests had passed.', beside: two_step}
   packaging:
   - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
@@ -147,7 +152,7 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:40:37Z', seconds: 739, cluster: e7d503f9}
   repair:
   - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
-  - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, beside: power_cut rollback_single kept_settings workloads rare_actions}
+  - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
   repair-matrix:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:34:43Z', seconds: 129}
   repair_large:
