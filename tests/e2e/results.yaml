@@ -151,8 +151,8 @@ runs:
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:35Z', seconds: 4, cluster: e7d503f9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:40:37Z', seconds: 739, cluster: e7d503f9}
   repair:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:07:57Z', seconds: 2324, cluster: 349de49c, beside: health_gate breakages one_restart}
   - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
+  - {outcome: passed, code: 5ec3e7d24c5f, commit: 34d4b769c67a, finished: '2027-01-03T12:18:03Z', seconds: 2514, cluster: 349de49c}
   repair-matrix:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:34:43Z', seconds: 129}
   repair_large:
