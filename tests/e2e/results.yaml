@@ -62,7 +62,7 @@ runs:
   forecast:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
   fuzz:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:36:10Z', seconds: 29}
+  - {outcome: passed, code: 5ec3e7d24c5f, commit: 96b653a61dd1, finished: '2027-01-03T12:24:47Z', seconds: 68}
   gate-mutation:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:35:37Z', seconds: 52}
   hardened:
@@ -154,7 +154,7 @@ runs:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
   - {outcome: passed, code: 5ec3e7d24c5f, commit: 34d4b769c67a, finished: '2027-01-03T12:18:03Z', seconds: 2514, cluster: 349de49c}
   repair-matrix:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:34:43Z', seconds: 129}
+  - {outcome: passed, code: 5ec3e7d24c5f, commit: 96b653a61dd1, finished: '2027-01-03T12:23:39Z', seconds: 330}
   repair_large:
   - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:19Z', seconds: 5, cluster: 8d6fb3b9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
   - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:38Z', seconds: 3, cluster: 8d6fb3b9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
