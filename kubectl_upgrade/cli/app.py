@@ -201,8 +201,7 @@ class Command(TyperCommand):
     def make_parser(self, ctx: Any) -> Any:
         parser = super().make_parser(ctx)
         for flag in filter(_is_switch, self.params):
-            # _is_switch accepts only options, which the type checker cannot see
-            parser.add_option(flag, [min(flag.opts) + _OFF], flag.name, action="store_const", const=False)  # type: ignore[arg-type]
+            parser.add_option(flag, [min(flag.opts) + _OFF], flag.name, action="store_const", const=False)  # type: ignore[arg-type]  # _is_switch accepts only options
         return parser
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
