@@ -46,9 +46,10 @@ _AFTER_STRING = r"(?:[,:]\s?[\"\[{0-9tfn-]|[,}\]]++(?:[\s\"{]|$)|\s|$)"
 _IN_SINGLE_QUOTES = (
     rf"(?!\*\*\*)(?:[^\n\"'\\]|'\\{{1,8}}''|'\\?\"'\\?\"'|''|\\\\|\\\"|\\'(?!\s|$)|\\|\"(?!{_AFTER_STRING}))+"
 )
+# After a repair, the plugin suggests this as the value of --certificate-key. It only says how to get the key.
+_KEY_COMMAND = re.escape("$(kubeadm init phase upload-certs --upload-certs | tail -n 1)")
 # Each time that a text is quoted again, its backslashes double, and its quotes get one more.
-# "$(kubeadm …)" in a suggested command only says how to get the secret. Other commands, such as echo, may contain it.
-_IN_DOUBLE_QUOTES = r"(?!\*\*\*|\$\(kubeadm )(?:[^\n\"\\]|(?P=escape){2}\\[\"\\]|\\++(?!\"))+"
+_IN_DOUBLE_QUOTES = rf"(?!\*\*\*|{_KEY_COMMAND}(?P=escape)\")(?:[^\n\"\\]|(?P=escape){{2}}\\[\"\\]|\\++(?!\"))+"
 _DOUBLE_QUOTE = r"(?P<escape>\\{0,7})\""
 _ANY_QUOTE = r"(?:\\{0,7}\"|')"
 
