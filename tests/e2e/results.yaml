@@ -31,6 +31,11 @@ carried:
   commit: 6a65484f57bc
   because: The fix changes only the redaction of a quoted value that begins with a call of kubeadm, which one message of a repair contains.
   repeat: [repair, repair-matrix, fuzz]
+- old: 5ec3e7d24c5f
+  new: e7294b8cdb6f
+  commit: ad44913d44e4
+  because: Redaction now exempts only the exact command that a repair suggests, whose message is printed as before. One comment moved.
+  repeat: []
 runs:
   air_gap:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:51:45Z', seconds: 2529, cluster: 8989b724, beside: boot_webhook minimum_memory stops}
