@@ -127,8 +127,8 @@ runs:
   one_node_script:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 20ceba00a3c3, finished: '2026-12-31T17:23:21Z', seconds: 1089, cluster: c5177ac6, beside: repair two_step}
   - {outcome: failed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:11:03Z', seconds: 1922, cluster: c5177ac6, explanation: 'The test: it puts a variable into a flag on purpose, but did not declare that the trial is then skipped. Its eight tests had passed.', beside: two_step}
+  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:41:06Z', seconds: 1401, cluster: c5177ac6}
   packaging:
   - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
