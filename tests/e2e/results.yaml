@@ -146,7 +146,7 @@ runs:
   races:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:43Z', seconds: 33}
   rare_actions:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:35:01Z', seconds: 754, cluster: f3201314, beside: lost_quorum forecast rpm}
+  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:56:48Z', seconds: 941, cluster: f3201314, beside: lost_quorum}
   refusals:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:42:17Z', seconds: 345, cluster: 69f0b2b0}
   released_plans:
