@@ -104,7 +104,7 @@ runs:
   lost_plan:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
   lost_quorum:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 59f084d61667, finished: '2026-12-31T18:27:15Z', seconds: 1569, cluster: 836dda81, beside: single_control_plane repair_single workloads rare_actions}
+  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T14:12:13Z', seconds: 1867, cluster: 836dda81, beside: rare_actions five_minors}
   machine-deployments:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T15:07:22Z', seconds: 527}
   matrix-bash-gawk:
