@@ -63,7 +63,7 @@ runs:
   crash-matrix:
   - {outcome: passed, code: 398ffd3a44d2, commit: be618be36a93, finished: '2027-01-01T04:45:28Z', seconds: 2560}
   five_minors:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:38:03Z', seconds: 1532, cluster: 988db0c5, beside: virtual_ip_static_pod virtual_ip}
+  - {outcome: passed, code: e7294b8cdb6f, commit: b4037e143a58, finished: '2027-01-03T14:20:57Z', seconds: 1447, cluster: 988db0c5, beside: lost_quorum rollback_partial}
   forecast:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
   fuzz:
