@@ -80,7 +80,7 @@ runs:
   hops_newest:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T14:58:36Z', seconds: 610, cluster: ad01f91b}
   hops_oldest:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:02:17Z', seconds: 1453, cluster: ccee734c, beside: virtual_ip rollback_partial}
+  - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
   interrupted:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:03:31Z', seconds: 1210, cluster: 349de49c, beside: health_gate one_restart}
   ipvs_guide:
@@ -174,7 +174,7 @@ runs:
   rollback:
   - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:23:09Z', seconds: 1604, cluster: 349de49c, beside: slow_nodes single_control_plane}
   rollback_partial:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T22:04:04Z', seconds: 1065, cluster: 836dda81, beside: hops_oldest hops_downloaded}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 4c6842b220c8, finished: '2027-01-03T14:49:30Z', seconds: 2236, cluster: 836dda81, beside: five_minors hops_oldest}
   rollback_single:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:00:25Z', seconds: 1882, cluster: 272dabef, beside: repair}
   rpm:
