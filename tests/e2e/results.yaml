@@ -120,8 +120,7 @@ runs:
   moved_socket:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
   mutation:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:28:13Z', seconds: 753, explanation: 'The tests: those that the suite selects did not reach several newer rules, which now have quick tests. The run was interrupted when 357 of the 2796 mutants had gone unnoticed, since it could no longer reach 90%.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:51:36Z', seconds: 942}
+  - {outcome: passed, code: e7294b8cdb6f, commit: b46fb0712a15, finished: '2027-01-03T17:23:07Z', seconds: 1740}
   one_drain:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:09:32Z', seconds: 1591, cluster: 20a6b22b, beside: workers slow_nodes}
   one_node_script:
