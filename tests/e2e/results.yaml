@@ -61,7 +61,7 @@ runs:
   containerd_tarball:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
-  - {outcome: passed, code: 398ffd3a44d2, commit: be618be36a93, finished: '2027-01-01T04:45:28Z', seconds: 2560}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 2f4efc392796, finished: '2027-01-04T01:51:55Z', seconds: 2679}
   five_minors:
   - {outcome: passed, code: e7294b8cdb6f, commit: b4037e143a58, finished: '2027-01-03T14:20:57Z', seconds: 1447, cluster: 988db0c5, beside: lost_quorum rollback_partial}
   forecast:
