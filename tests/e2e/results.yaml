@@ -202,9 +202,7 @@ runs:
   trial_size:
   - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:41:54Z', seconds: 1016, cluster: 72d3f4b3}
   trial_third_node:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:13Z', seconds: 5, cluster: 836dda81, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
-  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:42Z', seconds: 3, cluster: 836dda81, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: cc6bb2060623, finished: '2027-01-01T09:32:50Z', seconds: 2547, cluster: 836dda81, beside: trial_size}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 3c1cd4f3b13e, finished: '2027-01-04T02:36:57Z', seconds: 875, cluster: 836dda81}
   try_pod:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:26:58Z', seconds: 693, cluster: e9ac83b2, beside: lost_plan forecast}
   two_step:
