@@ -122,7 +122,7 @@ runs:
   mutation:
   - {outcome: passed, code: e7294b8cdb6f, commit: b46fb0712a15, finished: '2027-01-03T17:23:07Z', seconds: 1740}
   one_drain:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:09:32Z', seconds: 1591, cluster: 20a6b22b, beside: workers slow_nodes}
+  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:05:20Z', seconds: 1695, cluster: 20a6b22b, beside: three_minors}
   one_node_script:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
@@ -194,7 +194,7 @@ runs:
   stops:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:58:45Z', seconds: 1336, cluster: 72d3f4b3, beside: air_gap breakages}
   three_minors:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:52:58Z', seconds: 1204, cluster: 049f99ec, beside: job}
+  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T02:59:04Z', seconds: 1318, cluster: 049f99ec, beside: one_drain}
   trial:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:27:56Z', seconds: 1273, cluster: f3201314, beside: layouts}
   trial_external_etcd:
