@@ -166,7 +166,7 @@ runs:
   repair_single:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:43:09Z', seconds: 911, cluster: 72d3f4b3, beside: layouts}
   reviewed_upgrade:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b23847d34a8f, finished: '2027-01-01T08:18:28Z', seconds: 1333, cluster: 58a69071, beside: kept_settings}
+  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:19:12Z', seconds: 833, cluster: 58a69071}
   rhel:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 43b352c197eb, finished: '2027-01-03T08:15:52Z', seconds: 671, cluster: f9316da9, explanation: 'The test''s network, by inference: one request of the probe on cp1 failed at once with a TLS error, during a trial. kube-proxy picks a random source port, and with 6443 the lab''s NAT router connected the client to itself. Forcing that port gives the same error without the plugin; the failed request''s port was not logged. The router now replaces it.'}
   - {outcome: passed, code: bdac1e2ee2d0, commit: bdbdb070f983, finished: '2027-01-03T08:27:27Z', seconds: 614, cluster: f9316da9}
