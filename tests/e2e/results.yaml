@@ -71,8 +71,7 @@ runs:
   gate-mutation:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:35:37Z', seconds: 52}
   hardened:
-  - {outcome: failed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T01:43:00Z', seconds: 2045, cluster: 349de49c, explanation: 'The test: it had been merged with two_step, whose snapshot reboots all nodes. This cluster''s webhook then blocked the token of kube-proxy, without which the webhook is unreachable. The merge was reverted.', beside: kept_settings workers}
-  - {outcome: passed, code: 398ffd3a44d2, commit: c9dda6c21f87, finished: '2027-01-02T02:37:17Z', seconds: 641, cluster: 349de49c}
+  - {outcome: passed, code: e7294b8cdb6f, commit: be0f60a081d9, finished: '2027-01-04T03:40:49Z', seconds: 1296, cluster: 349de49c}
   health_gate:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:02:41Z', seconds: 1222, cluster: 1c8dd30d, beside: released_plans interrupted}
   hops_compiled:
