@@ -159,9 +159,7 @@ runs:
   repair-matrix:
   - {outcome: passed, code: 5ec3e7d24c5f, commit: 96b653a61dd1, finished: '2027-01-03T12:23:39Z', seconds: 330}
   repair_large:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:19Z', seconds: 5, cluster: 8d6fb3b9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
-  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:38Z', seconds: 3, cluster: 8d6fb3b9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:48:13Z', seconds: 456, cluster: 8d6fb3b9}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 4bcaf2d3f52e, finished: '2027-01-04T03:51:03Z', seconds: 613, cluster: 8d6fb3b9}
   repair_single:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:43:09Z', seconds: 911, cluster: 72d3f4b3, beside: layouts}
   reviewed_upgrade:
