@@ -135,8 +135,7 @@ runs:
   power_cut:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T10:29:00Z', seconds: 1075, cluster: f3201314, beside: two_step repair}
   preflight:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:15:44Z', seconds: 283, cluster: 69f0b2b0, explanation: 'The test: its cluster had just changed to the real kubeadm v1.36, which installs etcd 3.6.8, and it did not expect the correct warning that etcd 3.7 needs 3.6.11 first.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:24:09Z', seconds: 472, cluster: 69f0b2b0}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:45:37Z', seconds: 264, cluster: 69f0b2b0}
   prepare:
   - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:17:29Z', seconds: 573, cluster: c5177ac6}
   production_guide:
@@ -146,7 +145,7 @@ runs:
   rare_actions:
   - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:56:48Z', seconds: 941, cluster: f3201314, beside: lost_quorum}
   refusals:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:42:17Z', seconds: 345, cluster: 69f0b2b0}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:50:09Z', seconds: 273, cluster: 69f0b2b0}
   released_plans:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
   renewal:
