@@ -210,7 +210,7 @@ runs:
   virtual_ip:
   - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
   virtual_ip_static_pod:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:21:45Z', seconds: 1873, cluster: 956d8055, beside: rollback_single five_minors}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T05:08:12Z', seconds: 1083, cluster: 956d8055}
   virtual_machine:
   - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
   waves:
