@@ -208,7 +208,7 @@ runs:
   upgrade:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:05:33Z', seconds: 2428, cluster: 6b83e617}
   virtual_ip:
-  - {outcome: passed, code: 398ffd3a44d2, commit: cb8ade0ff65b, finished: '2026-12-31T21:46:19Z', seconds: 1474, cluster: 956d8055, beside: five_minors hops_oldest}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 719c82bf2d6c, finished: '2027-01-04T05:28:17Z', seconds: 1205, cluster: 956d8055}
   virtual_ip_static_pod:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T05:08:12Z', seconds: 1083, cluster: 956d8055}
   virtual_machine:
