@@ -184,7 +184,7 @@ runs:
   - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a, explanation: 'The product: a trial ended after 10.5 s, and its retry after 7.1 s. The watchdog had waited exactly 4 s longer, as it does if a single CPU measurement rates the node as slow. It now uses the lowest of several.'}
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:46:57Z', seconds: 267, cluster: 77a7142a}
   stock_machine:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T19:59:57Z', seconds: 1205, cluster: 8320eb47}
+  - {outcome: passed, code: e7294b8cdb6f, commit: e4a22e559401, finished: '2027-01-04T06:19:41Z', seconds: 3084, cluster: 8320eb47}
   stopped-lives:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:32:30Z', seconds: 45}
   stops:
