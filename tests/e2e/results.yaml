@@ -55,7 +55,7 @@ runs:
   connection_hold:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 248b01819158, finished: '2027-01-03T08:04:42Z', seconds: 1465, cluster: b82c4e5a}
   containerd:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e5648198e0c8, finished: '2027-01-02T02:26:31Z', seconds: 592, cluster: 3ce8b207}
+  - {outcome: passed, code: e7294b8cdb6f, commit: cf66e45a835f, finished: '2027-01-04T06:30:11Z', seconds: 630, cluster: 3ce8b207}
   containerd_recovery:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:15:23Z', seconds: 505, cluster: ac225ad0, beside: last_lines lost_plan}
   containerd_tarball:
