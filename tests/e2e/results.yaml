@@ -93,7 +93,7 @@ runs:
   kept_settings:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f6c7ddcac15e, finished: '2027-01-03T11:18:05Z', seconds: 1058, cluster: 1a4c1b2a, beside: repair}
   lab:
-  - {outcome: passed, code: 398ffd3a44d2, commit: da429433c7b3, finished: '2027-01-01T12:57:06Z', seconds: 769, cluster: 2b0c557c}
+  - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T06:58:53Z', seconds: 499, cluster: 2b0c557c}
   last_lines:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:13:33Z', seconds: 427, cluster: e9ac83b2, beside: minimum_memory containerd_recovery}
   layouts:
@@ -149,9 +149,7 @@ runs:
   released_plans:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
   renewal:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 620565598dab, finished: '2027-01-01T06:22:07Z', seconds: 5, cluster: e7d503f9, explanation: 'The machine: a second proof was started by mistake while the first still held the lab, so no test began. The proof now refuses that.', beside: trial_size}
-  - {outcome: failed, code: 398ffd3a44d2, commit: 6d78eb3c9ba0, finished: '2027-01-01T06:24:35Z', seconds: 4, cluster: e7d503f9, explanation: 'The machine: a build that was started beside the proof held the lab''s lock, so no test began.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: 8f6c26f39150, finished: '2027-01-01T06:40:37Z', seconds: 739, cluster: e7d503f9}
+  - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T07:09:13Z', seconds: 620, cluster: e7d503f9}
   repair:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
   - {outcome: passed, code: 5ec3e7d24c5f, commit: 34d4b769c67a, finished: '2027-01-03T12:18:03Z', seconds: 2514, cluster: 349de49c}
@@ -212,7 +210,7 @@ runs:
   virtual_ip_static_pod:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T05:08:12Z', seconds: 1083, cluster: 956d8055}
   virtual_machine:
-  - {outcome: passed, code: 398ffd3a44d2, commit: b1c95c8aec2c, finished: '2026-12-31T20:12:27Z', seconds: 750, cluster: 1211eb6c}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 254d83ec7adc, finished: '2027-01-04T06:50:34Z', seconds: 1223, cluster: 1211eb6c}
   waves:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:21Z', seconds: 38}
   workers:
