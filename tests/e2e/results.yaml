@@ -218,4 +218,4 @@ runs:
   workloads:
   - {outcome: passed, code: bdac1e2ee2d0, commit: ab436f695455, finished: '2027-01-03T11:30:53Z', seconds: 765, cluster: e9ac83b2, beside: repair}
   world:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 3d82818a4db8, finished: '2027-01-01T05:47:25Z', seconds: 308, cluster: 69f0b2b0}
+  - {outcome: passed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:48:17Z', seconds: 494, cluster: 69f0b2b0}
