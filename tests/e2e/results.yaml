@@ -105,7 +105,7 @@ runs:
   lost_quorum:
   - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T14:12:13Z', seconds: 1867, cluster: 836dda81, beside: rare_actions five_minors}
   machine-deployments:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T15:07:22Z', seconds: 527}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 1c5a523bac1a, finished: '2027-01-04T10:00:19Z', seconds: 591}
   matrix-bash-gawk:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:23:50Z', seconds: 1691}
   matrix-debian-13:
