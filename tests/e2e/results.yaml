@@ -130,7 +130,7 @@ runs:
   packaging:
   - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
   - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
-  - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131}
+  - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131, explanation: 'The test: results were committed after it had built the archive, and it expected the new commit in the archive''s version. It now reads the version before the build.'}
   plain_binaries:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:

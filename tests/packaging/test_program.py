@@ -37,12 +37,19 @@ users:
 
 
 @pytest.fixture(scope="module")
-def archive(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def version() -> str:
+    """The checkout's version when the builds start. A later commit, such as one of the proof's results, changes it."""
+    return full_version()
+
+
+@pytest.fixture(scope="module")
+def archive(tmp_path_factory: pytest.TempPathFactory, version: str) -> Path:
     """The archive of the second build. The first build has to be equal."""
     digests = []
     for _ in range(2):
         subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
         digests.append(sha256((ROOT / "dist" / name()).read_bytes()).hexdigest())
+    assert full_version() == version, "the checkout changed during the builds; run this test again"
     assert digests[0] == digests[1]
     return Path(shutil.copy(ROOT / "dist" / name(), tmp_path_factory.mktemp("dist")))
 
@@ -68,10 +75,10 @@ def test_the_archive_is_small(archive: Path) -> None:
     assert archive.stat().st_size <= 25e6
 
 
-def test_the_program_needs_no_python(minimal_debian: Path) -> None:
+def test_the_program_needs_no_python(minimal_debian: Path, version: str) -> None:
     assert not [*minimal_debian.glob("usr/bin/python*")]
     assert "Exit codes" in _run(minimal_debian, "--help")
-    assert _run(minimal_debian, "--version") == f"{full_version()}\n"
+    assert _run(minimal_debian, "--version") == f"{version}\n"
     plan = _run(minimal_debian, "rehearse", "--pace", "0")
     (minimal_debian / "p.yaml").write_text(plan)
     assert "valid" in _run(minimal_debian, "validate", "/p.yaml")
