@@ -128,9 +128,8 @@ runs:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:11:03Z', seconds: 1922, cluster: c5177ac6, explanation: 'The test: it puts a variable into a flag on purpose, but did not declare that the trial is then skipped. Its eight tests had passed.', beside: two_step}
   - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:41:06Z', seconds: 1401, cluster: c5177ac6}
   packaging:
-  - {outcome: failed, code: 398ffd3a44d2, commit: 73d7125496bd, finished: '2027-01-01T00:15:29Z', seconds: 439, explanation: 'The test: it unpacked the archive with an argument of tarfile that Debian 12''s Python 3.11.2 lacks. It now uses tar.'}
-  - {outcome: passed, code: 398ffd3a44d2, commit: d422b46ee546, finished: '2027-01-01T00:56:45Z', seconds: 308}
   - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131, explanation: 'The test: results were committed after it had built the archive, and it expected the new commit in the archive''s version. It now reads the version before the build.'}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:02:53Z', seconds: 138}
   plain_binaries:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:
@@ -138,7 +137,7 @@ runs:
   preflight:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:45:37Z', seconds: 264, cluster: 69f0b2b0}
   prepare:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 8bd157758184, finished: '2027-01-02T03:17:29Z', seconds: 573, cluster: c5177ac6}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:09:04Z', seconds: 372, cluster: c5177ac6}
   production_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:57:50Z', seconds: 581, cluster: abf89458, beside: containerd_tarball}
   races:
