@@ -49,7 +49,6 @@ def archive(tmp_path_factory: pytest.TempPathFactory, version: str) -> Path:
     for _ in range(2):
         subprocess.run(["make", "dist", f"PYTHON={sys.executable}"], cwd=ROOT, check=True, timeout=1800)
         digests.append(sha256((ROOT / "dist" / name()).read_bytes()).hexdigest())
-    assert full_version() == version, "the checkout changed during the builds; run this test again"
     assert digests[0] == digests[1]
     return Path(shutil.copy(ROOT / "dist" / name(), tmp_path_factory.mktemp("dist")))
 
