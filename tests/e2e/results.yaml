@@ -78,6 +78,7 @@ runs:
   - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:45:51Z', seconds: 1924, cluster: 122cb486, beside: moved_socket}
   hops_newest:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T14:58:36Z', seconds: 610, cluster: ad01f91b}
+  - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, beside: hops_compiled}
   hops_oldest:
   - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
   interrupted:
