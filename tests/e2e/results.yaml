@@ -75,7 +75,7 @@ runs:
   health_gate:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:02:41Z', seconds: 1222, cluster: 1c8dd30d, beside: released_plans interrupted}
   hops_compiled:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:45:51Z', seconds: 1924, cluster: 122cb486, beside: moved_socket}
+  - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
   hops_newest:
   - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T14:58:36Z', seconds: 610, cluster: ad01f91b}
   - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, beside: hops_compiled}
@@ -118,7 +118,7 @@ runs:
   minimum_memory:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:55Z', seconds: 562, cluster: 86d06965, beside: workers last_lines}
   moved_socket:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 1c91565dcef8, finished: '2027-01-01T14:29:30Z', seconds: 942, cluster: 3343c87c, beside: hops_compiled}
+  - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:35:17Z', seconds: 358, cluster: 3343c87c, beside: hops_compiled}
   mutation:
   - {outcome: passed, code: e7294b8cdb6f, commit: b46fb0712a15, finished: '2027-01-03T17:23:07Z', seconds: 1740}
   one_drain:
