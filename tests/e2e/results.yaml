@@ -77,8 +77,8 @@ runs:
   hops_compiled:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
   hops_newest:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 135e2c0c87d3, finished: '2027-01-01T14:58:36Z', seconds: 610, cluster: ad01f91b}
   - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, beside: hops_compiled}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 82b460fbcab4, finished: '2027-01-04T10:47:33Z', seconds: 384, cluster: ad01f91b}
   hops_oldest:
   - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
   interrupted:
@@ -86,7 +86,7 @@ runs:
   ipvs_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 0f044470f2b4, finished: '2027-01-02T20:00:27Z', seconds: 1617, cluster: 2a9bcbe4}
   job:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e6ff9951cf4b, finished: '2027-01-01T09:47:24Z', seconds: 872, cluster: c5177ac6, beside: three_minors}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 8c54d022bd75, finished: '2027-01-04T10:41:09Z', seconds: 309, cluster: c5177ac6}
   journal:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:39:59Z', seconds: 227}
   jump-host:
