@@ -47,6 +47,11 @@ class Recorder:
         self._entries: dict[bytes, tuple[bytes, str]] = {}
         """the last known parent and name of directories, which may be deleted before their events are read"""
         self._unresolved: list[tuple[Command, kernel.Write]] = []
+        self._exited_at: dict[int, int] = {}
+        """by PID, until it is reused"""
+        self._predecessor_exited_at: dict[int, int] = {}
+        """by PID, once it has been reused"""
+        self._writes_read_at = 0
 
     def run(self) -> None:
         self._watch_new_roots()
@@ -81,6 +86,10 @@ class Recorder:
 
     def _follow_forks(self) -> None:
         for task in self._tasks.until_now():
+            if not task.parent:
+                self._exited_at[task.pid] = task.nanoseconds
+            elif task.pid in self._exited_at:
+                self._predecessor_exited_at[task.pid] = self._exited_at.pop(task.pid)
             if task.parent in self._commands:
                 self._commands[task.pid] = self._commands[task.parent]
             elif task.parent:
@@ -117,6 +126,7 @@ class Recorder:
         )
 
     def _read_writes(self) -> None:
+        since, self._writes_read_at = self._writes_read_at, time.monotonic_ns()
         writes = list(self._writes.since_last_call())
         self._follow_forks()
         pending, self._unresolved = self._unresolved, []
@@ -125,7 +135,9 @@ class Recorder:
                 self._entries[write.entry] = write.directory, write.name
             # an overlay creates directories whenever a file below them changes, so only a renamed one counts
             counts = write.mask & kernel.MOVED_FROM or not write.mask & kernel.ON_DIRECTORY
-            if counts and write.pid in self._commands:
+            # a write has a PID but no time, so it cannot be attributed if two processes had that PID in this batch
+            is_ambiguous = self._predecessor_exited_at.get(write.pid, 0) > since
+            if counts and not is_ambiguous and write.pid in self._commands:
                 pending.append((self._commands[write.pid], write))
         directories = {handle: self._path(handle) for handle in {write.directory for _, write in pending}}
         changed = {}

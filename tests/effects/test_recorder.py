@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 
 import pytest
 
@@ -11,6 +12,15 @@ from tests.lab.host import run
 from tests.lab.place import Place
 
 pytestmark = pytest.mark.root
+
+# clone3(2) with set_tid: fork a process that gets the PID in the argument
+FORK_WITH_PID = """
+import ctypes, os, signal, sys
+pid = ctypes.c_int(int(sys.argv[1]))
+arguments = (ctypes.c_uint64 * 10)(0, 0, 0, 0, signal.SIGCHLD, 0, 0, 0, ctypes.addressof(pid), 1)
+child = ctypes.CDLL(None).syscall(435, arguments, ctypes.sizeof(arguments))
+os._exit(child < 0)
+"""
 
 
 @pytest.fixture
@@ -67,3 +77,13 @@ def test_only_the_plugins_changes_are_recorded_even_if_it_undoes_them(place):
         "/etc/a/b/temporary",
         "/var/lib/kubelet/config.yaml",
     }
+
+
+def test_a_process_is_not_blamed_for_the_writes_of_an_earlier_one_with_its_pid(place):
+    (place.root / "fork.py").write_text(FORK_WITH_PID)
+    pid = place.root / "pid"
+    other = ("somebody-else", f"echo >etc/fault; echo $$ >{pid}")
+    own = ("upgrade-cp", f"{sys.executable} -S {place.root}/fork.py $(cat {pid}) && echo >etc/reused")
+    # repeated, because the recorder may happen to read the writes between the two processes
+    events = record(place, *[other, own] * 5)
+    assert {event["write"] for event in events if "write" in event} == {"/etc/reused"}
