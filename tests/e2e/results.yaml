@@ -77,7 +77,7 @@ runs:
   hops_compiled:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
   hops_newest:
-  - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, beside: hops_compiled}
+  - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, explanation: 'The test''s recorder, by inference: it attributed etcd''s three last writes to the script that had stopped etcd. It did the same in a test in which a child of the script gets the PID of a process that has just exited; the PIDs of the failed run were not recorded. It now ignores such writes.', beside: hops_compiled}
   - {outcome: passed, code: e7294b8cdb6f, commit: 82b460fbcab4, finished: '2027-01-04T10:47:33Z', seconds: 384, cluster: ad01f91b}
   hops_oldest:
   - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
