@@ -51,7 +51,7 @@ runs:
   - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240, explanation: 'The product: with seed 106811822, a finished worker was unreachable during a takeover, and kept the fence of the run. The cleanup now probes such workers again.'}
   - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:20:39Z', seconds: 126}
   cilium:
-  - {outcome: passed, code: 398ffd3a44d2, commit: d8877e0ccbed, finished: '2027-01-01T18:59:56Z', seconds: 1231, cluster: 1d30bab1}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:07:23Z', seconds: 1172, cluster: 1d30bab1}
   connection_hold:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 248b01819158, finished: '2027-01-03T08:04:42Z', seconds: 1465, cluster: b82c4e5a}
   containerd:
