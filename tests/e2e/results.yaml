@@ -109,6 +109,7 @@ runs:
   - {outcome: passed, code: e7294b8cdb6f, commit: 1c5a523bac1a, finished: '2027-01-04T10:00:19Z', seconds: 591}
   matrix-bash-gawk:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:23:50Z', seconds: 1691}
+  - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919}
   matrix-debian-13:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
   matrix-dnf5:
