@@ -112,6 +112,7 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919}
   matrix-debian-13:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
+  - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
   - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
   matrix-uutils:
