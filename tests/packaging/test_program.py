@@ -36,14 +36,14 @@ users:
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="module", autouse=True)
 def version() -> str:
     """The checkout's version when the builds start. A later commit, such as one of the proof's results, changes it."""
     return full_version()
 
 
 @pytest.fixture(scope="module")
-def archive(tmp_path_factory: pytest.TempPathFactory, version: str) -> Path:
+def archive(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The archive of the second build. The first build has to be equal."""
     digests = []
     for _ in range(2):
