@@ -60,7 +60,7 @@ def overlays(repository: Path) -> Iterator[Overlays]:
 @pytest.fixture(scope="session")
 def guide(overlays: Overlays) -> str:
     """The layers of a node at v1.34.4, installed as in kubeadm's guide, except that kubectl is not on hold."""
-    with overlays.boot("guide") as machine:
+    with overlays.boot("guide", keep=True) as machine:
         machine.must(PREPARE)
     return "/mnt/guide/up:/"
 

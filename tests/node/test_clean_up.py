@@ -120,8 +120,7 @@ def node(bare, registry):
     containerd.start(bare, f'[{containerd.CRI}.registry]\nconfig_path = "/etc/containerd/certs.d"')
     bare.write(f"{KEEP}/images-{VERSION}", "".join(f"{HOST}/{name}\n" for name in RUNNING))
     bare.write(f"{KEEP}/images-before-{VERSION}", "".join(f"registry.k8s.io/{name}\n" for name in BEFORE))
-    yield bare
-    containerd.remove_large_files(bare)
+    return bare
 
 
 def pull(node, *names):

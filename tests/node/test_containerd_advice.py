@@ -15,7 +15,6 @@ from tests.support.node.containerd import (
     PAUSE,
     binaries,
     fetch_tarball,
-    remove_large_files,
     restart,
     start,
 )
@@ -36,7 +35,6 @@ HUB, MIRRORED = "docker.io/library/app", "http://mirror.example/v2/library/app"
 def node(overlays, request):
     with overlays.boot(f"offline-{id(request)}", offline=True) as machine, registries(machine):
         yield machine
-        remove_large_files(machine)
 
 
 def mirror(name, *endpoints):

@@ -11,7 +11,6 @@ from tests.support.node.containerd import (
     cache,
     debian_binaries,
     import_pause,
-    remove_large_files,
     remove_newer_package,
     start,
 )
@@ -53,8 +52,7 @@ def debian(bare):
         mkdir /os; cd /os; ln -s {releases.packages(cache())}/*.deb .; dpkg-scanpackages --multiversion . >Packages
         rm -rf /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] copy:/os ./' >/etc/apt/sources.list
         apt-get -qq update; dpkg -i containerd_{OLD}*.deb; apt-mark hold containerd""")
-    yield bare
-    remove_large_files(bare)
+    return bare
 
 
 def fetch(machine):
@@ -121,4 +119,3 @@ def test_dnf_and_zypper_keep_the_lock_and_the_configuration(node):
     install(node)
     assert "containerd.io" in node.holds
     assert OLD not in node.holds
-    remove_large_files(node)

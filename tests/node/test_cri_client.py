@@ -30,7 +30,6 @@ def node(overlays, request):
         ready = f"lib=/srv/lib; . $lib/include.sh; include cri; cri_socket={SOCKET} scratch=/tmp"
         machine.must(f"rm -f $(which -a ctr crictl); {ready}; retry_for 30 0.1 cri_is_ready")
         yield machine
-        containerd.remove_large_files(machine)
 
 
 def pull(node, role):

@@ -8,7 +8,7 @@ import pytest
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
 from tests.support.lab_cache import cached_files
-from tests.support.node.containerd import CONFIG, CRI, remove_large_files, restart, start
+from tests.support.node.containerd import CONFIG, CRI, restart, start
 from tests.support.node.machine import KEEP
 from tests.support.node.registries import AUTH, MISSING, PASSWORD, USER, registries
 
@@ -34,7 +34,6 @@ def node(offline):
     with registries(offline):
         start(offline, f'[{CRI}.registry]\nconfig_path = "{HOSTS}"')
         yield offline
-        remove_large_files(offline)
 
 
 def pull(node, role, registry=PRIVATE):

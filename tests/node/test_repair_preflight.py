@@ -42,7 +42,6 @@ def stopped(overlays):
         text = text.replace("volumeMounts: [", "volumeMounts: [{name: certs, mountPath: /certs}, ")
         node.write(ETCD, text.replace("volumes: [", f"volumes: [{{name: certs, hostPath: {{path: {PKI}}}}}, "))
         yield node
-        node.must(f"rm -r {binaries} {KEEP}")  # the overlays are in memory
 
 
 def after(node, change, command):

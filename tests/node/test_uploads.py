@@ -94,7 +94,9 @@ def test_apt_rejects_another_key_and_a_changed_index(debian, publisher, files):
 
     debian.file(KEYRING).write_bytes(publisher.copies["other"] + publisher.copies["extended"])
     debian.must(f"sed -i 's/made up/MADE UP/' {KEEP}/uploads/deb/v1.35/Packages")
-    assert "Hash Sum mismatch" in debian.act("apt-fetch-packages", "1.35.4", "v1.35").text
+    done = debian.act("apt-fetch-packages", "1.35.4", "v1.35")
+    # the reason is "Hash Sum mismatch" on Debian 12, but "Undetermined Error" on Debian 13
+    assert (done.code, bool(lines_with(done.text, "Failed to fetch", "/Packages"))) == (1, True), done.text
     assert upload(debian, files) == ["deb/v1.35/Packages"]
     must(debian, "apt-fetch-packages", "1.35.4", "v1.35")
 
@@ -151,4 +153,3 @@ def test_an_image_gets_the_name_of_the_cluster_and_stays_pinned_for_one_more_hop
         assert [line.split()[0] for line in pins()] == [image]
         must(machine, "clean-up", "v1.37.3", "v1.36.3")
         assert pins() == []
-        containerd.remove_large_files(machine)

@@ -157,7 +157,6 @@ def real_members(overlays, prefix, count, binaries):
         first, joined = site.machines["cp1"], []
         for name, machine in site.machines.items():
             _install(machine, binaries)
-            stack.callback(machine.run, "rm -rf /var/lib/etcd")  # the overlays are in memory
             joined.append(f"{name}={site.url(name, 2380)}")
             if machine is first:
                 first.must(" && ".join(["ip link set lo up", *(f"ip address add {one} dev lo" for one in addresses)]))

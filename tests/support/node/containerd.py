@@ -81,8 +81,3 @@ def fetch_tarball(machine, version=releases.NEW):
     machine.write("/etc/upgrade-cp/containerd", url, 0o644)
     done = machine.act("fetch-containerd", version, machine.fact("containerd", version).checksum)
     assert done.code == 0, done.text
-
-
-def remove_large_files(machine):
-    """A machine's files stay in memory until the last test has ended."""
-    machine.must("rm -rf /var/lib/upgrade-cp /usr/bin/containerd* /usr/bin/ctr /os")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -218,18 +219,25 @@ class Overlays:
     """the layers of the operating system, uppermost first"""
 
     @contextmanager
-    def boot(self, name: str, below: str = "/", *, offline: bool = False) -> Iterator[Machine]:
+    def boot(self, name: str, below: str = "/", *, offline: bool = False, keep: bool = False) -> Iterator[Machine]:
         """`below`: the machine's layers, uppermost first. The last one is `/`, which stands for the system.
 
         `offline`: the machine has its own network namespace, with only a loopback interface.
+
+        `keep`: its files stay in memory afterwards, as a layer for other machines.
         """
         below = below.removesuffix("/") + self.system
         enter = ["nsenter", f"--target={self.pid}", "--mount"]
         start = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "/bin/sh", "-c", START, "sh", below, name]
         if offline:
             enter += ["unshare", "--net", "/bin/sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-        with sleeping(*enter, *start, BUNDLE, self.repository, Place.default().cache) as pid:
-            yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name, offline=offline)
+        try:
+            with sleeping(*enter, *start, BUNDLE, self.repository, Place.default().cache) as pid:
+                yield Machine(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), name, offline=offline)
+        finally:
+            if not keep:
+                # the machine's processes may still be exiting, and may leave a file
+                shutil.rmtree(f"/proc/{self.pid}/root/mnt/{name}", ignore_errors=True)
 
 
 @contextmanager
@@ -239,7 +247,7 @@ def system_overlays(repository: Path) -> Iterator[Overlays]:
         write_bundle(Path(f"/proc/{pid}/root{BUNDLE}"))
         overlays = Overlays(pid, repository, str(SYSTEM.root()))
         if SYSTEM.setup:
-            with overlays.boot("system") as machine:
+            with overlays.boot("system", keep=True) as machine:
                 machine.must("mkdir -p /debs")
                 for deb in SYSTEM.debs():
                     machine.file(f"/debs/{deb.name}").write_bytes(deb.read_bytes())

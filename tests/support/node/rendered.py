@@ -59,7 +59,7 @@ def configure(machine: Machine, configuration: str) -> None:
 def layers(overlays: Overlays) -> str:
     """A control plane that kubeadm has just initialised."""
     built = cached_files(f"debs-{VERSION}-*/kubeadm_*.deb")
-    with overlays.boot("rendered") as machine:
+    with overlays.boot("rendered", keep=True) as machine:
         machine.must(f"rm -rf /etc/kubernetes; dpkg -x {built[0]} /opt/kubeadm")
         machine.must("ln -sf /opt/kubeadm/usr/bin/kubeadm /usr/local/bin/kubeadm")
         machine.write("/init", INIT)
