@@ -108,13 +108,13 @@ runs:
   machine-deployments:
   - {outcome: passed, code: e7294b8cdb6f, commit: 1c5a523bac1a, finished: '2027-01-04T10:00:19Z', seconds: 591}
   matrix-bash-gawk:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:23:50Z', seconds: 1691}
   - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919, explanation: 'The test: the files of all earlier tests had filled its tmpfs, so the scripts correctly refused to download. They are now deleted after each test.'}
+  - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:51:20Z', seconds: 912}
   matrix-debian-13:
   - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
   - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 2e2bff78ac89, finished: '2027-01-01T00:35:30Z', seconds: 437}
+  - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:53:09Z', seconds: 110}
   matrix-uutils:
   - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:41:51Z', seconds: 1081}
   minimum_memory:
