@@ -111,8 +111,8 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919, explanation: 'The test: the files of all earlier tests had filled its tmpfs, so the scripts correctly refused to download. They are now deleted after each test.'}
   - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:51:20Z', seconds: 912}
   matrix-debian-13:
-  - {outcome: passed, code: 398ffd3a44d2, commit: e5d8f7facfcb, finished: '2027-01-01T15:24:46Z', seconds: 1041}
   - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
+  - {outcome: passed, code: e7294b8cdb6f, commit: b125ec76507d, finished: '2027-01-04T12:06:53Z', seconds: 639, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
   - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:53:09Z', seconds: 110}
   matrix-uutils:
