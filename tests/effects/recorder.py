@@ -48,9 +48,9 @@ class Recorder:
         """the last known parent and name of directories, which may be deleted before their events are read"""
         self._unresolved: list[tuple[Command, kernel.Write]] = []
         self._exited_at: dict[int, int] = {}
-        """by PID, until it is reused"""
+        """for processes that are not the plugin's, by PID, until it is reused"""
         self._predecessor_exited_at: dict[int, int] = {}
-        """by PID, once it has been reused"""
+        """the same, once the PID has been reused"""
         self._writes_read_at = 0
 
     def run(self) -> None:
@@ -86,9 +86,9 @@ class Recorder:
 
     def _follow_forks(self) -> None:
         for task in self._tasks.until_now():
-            if not task.parent:
+            if not task.parent and task.pid not in self._commands:
                 self._exited_at[task.pid] = task.nanoseconds
-            elif task.pid in self._exited_at:
+            elif task.parent and task.pid in self._exited_at:
                 self._predecessor_exited_at[task.pid] = self._exited_at.pop(task.pid)
             if task.parent in self._commands:
                 self._commands[task.pid] = self._commands[task.parent]
@@ -135,7 +135,7 @@ class Recorder:
                 self._entries[write.entry] = write.directory, write.name
             # an overlay creates directories whenever a file below them changes, so only a renamed one counts
             counts = write.mask & kernel.MOVED_FROM or not write.mask & kernel.ON_DIRECTORY
-            # a write has a PID but no time, so it cannot be attributed if two processes had that PID in this batch
+            # a write has a PID but no time, so it may be that of another process that had the PID in this batch
             is_ambiguous = self._predecessor_exited_at.get(write.pid, 0) > since
             if counts and not is_ambiguous and write.pid in self._commands:
                 pending.append((self._commands[write.pid], write))

@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade.downloader.files import Files
 from kubectl_upgrade.downloader.images import fetch_image
 from kubectl_upgrade.downloader.repositories import Repositories
+from tests.node.systems import SYSTEM
 from tests.support.downloads import registry_with
 from tests.support.node import containerd
 from tests.support.node.kubelet_unit import FILES, SYSTEMCTL
@@ -95,8 +96,9 @@ def test_apt_rejects_another_key_and_a_changed_index(debian, publisher, files):
     debian.file(KEYRING).write_bytes(publisher.copies["other"] + publisher.copies["extended"])
     debian.must(f"sed -i 's/made up/MADE UP/' {KEEP}/uploads/deb/v1.35/Packages")
     done = debian.act("apt-fetch-packages", "1.35.4", "v1.35")
-    # the reason is "Hash Sum mismatch" on Debian 12, but "Undetermined Error" on Debian 13
     assert (done.code, bool(lines_with(done.text, "Failed to fetch", "/Packages"))) == (1, True), done.text
+    if not SYSTEM.suite:  # apt on Debian 13 only says "Undetermined Error"
+        assert "Hash Sum mismatch" in done.text
     assert upload(debian, files) == ["deb/v1.35/Packages"]
     must(debian, "apt-fetch-packages", "1.35.4", "v1.35")
 
