@@ -25,7 +25,7 @@ HEALTHY = """
 find_kubeadm() { :; }
 add_kubelet() { :; }
 write_control_plane_files() {
-    mkdir -p "$node_copy" && cp -a --parents /etc/kubernetes "$node_copy" && cp -a /generated/. "$node_copy"
+    mkdir -p "$node_copy/etc" && cp -a /etc/kubernetes "$node_copy/etc/" && cp -a /generated/. "$node_copy" || exit
 }
 stop_component() { echo "stop $1" >>/calls; }
 stop_all_except_etcd() { for name; do [ "$name" = etcd ] || stop_component "$name"; done; }

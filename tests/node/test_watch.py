@@ -114,9 +114,10 @@ def test_a_repair_is_never_killed(node):
 
 
 def test_the_watchdog_maps_no_file_from_the_disk(node):
+    """With uutils, sleep is an absolute symbolic link, which would lead out of the watchdog's root."""
     find = "pgrep -of '^/bin/sh -c [.] \"[$]0\" && watchdog'"
     work = f"""for _ in $(seq 300); do pid=$({find}) && break; sleep 0.1; done
-        stat -f -c %T /proc/$pid/map_files/* /proc/$pid/root/bin/sleep"""
+        stat -f -c %T /proc/$pid/map_files/* /proc/$pid/root$(readlink -f /bin/sleep)"""
     assert set(watched(node, work).text.split()) == {"tmpfs"}
 
 
