@@ -116,8 +116,8 @@ runs:
   matrix-dnf5:
   - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:53:09Z', seconds: 110}
   matrix-uutils:
-  - {outcome: passed, code: 398ffd3a44d2, commit: 3762c455d19b, finished: '2027-01-01T22:41:51Z', seconds: 1081}
   - {outcome: failed, code: e7294b8cdb6f, commit: 14ed68daed09, finished: '2027-01-04T12:47:01Z', seconds: 775, explanation: 'The tests: a stand-in used cp --parents, which fails in uutils 0.12 and which the product does not use. Another test followed an absolute symbolic link out of the watchdog''s root.', skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
+  - {outcome: passed, code: e7294b8cdb6f, commit: 2c4cf533941d, finished: '2027-01-04T13:01:39Z', seconds: 800, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:55Z', seconds: 562, cluster: 86d06965, beside: workers last_lines}
   moved_socket:
