@@ -3,3 +3,8 @@
 from pathlib import Path
 
 RELEASES = sorted(path for path in (Path(__file__).parents[1] / "data/released").iterdir() if path.is_dir())
+
+
+def releases_with(sample):
+    """A release has samples only of what it has stored in a new form."""
+    return [release for release in RELEASES if (release / sample).exists()]

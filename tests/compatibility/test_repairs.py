@@ -10,14 +10,12 @@ from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.simulation.state import StoredRun
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.journal import read_entries
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 from tests.repair.matrix import SCENARIOS
 from tests.repair.model import Cluster
 from tests.repair.world import Site
 
-pytestmark = pytest.mark.parametrize(
-    "release", [one for one in RELEASES if (one / "repair-plans").exists()], ids=lambda release: release.name
-)
+pytestmark = pytest.mark.parametrize("release", releases_with("repair-plans"), ids=lambda release: release.name)
 
 
 def load(file):

@@ -27,7 +27,7 @@ from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state import DirectoryState
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import RELEASES, releases_with
 from tests.support import golden
 from tests.support.health_gate import crash, repair, stop
 from tests.support.operator import Operator, assert_upgraded, leftovers
@@ -123,7 +123,7 @@ async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder,
     assert await leftovers(model) == []
 
 
-CAMPAIGNS = [release for release in RELEASES if (release / "campaign-paused").exists()]
+CAMPAIGNS = releases_with("campaign-paused")
 
 
 async def _replayed(sample, only=""):
@@ -153,6 +153,7 @@ async def test_the_result_of_a_finished_campaign_is_read(release):
     assert (await read_result(simulated_world(model).cluster, "2027-01", digest(plan))).result == "done"
 
 
+@pytest.mark.parametrize("release", releases_with("names.json"), ids=lambda release: release.name)
 def test_labels_and_annotations_keep_their_names(release):
     """Otherwise the marks of an earlier version would be neither recognised nor removed."""
     released = json.loads((release / "names.json").read_text())

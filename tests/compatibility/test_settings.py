@@ -6,10 +6,10 @@ import shutil
 import pytest
 
 from kubectl_upgrade.cli.config import Settings
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+@pytest.mark.parametrize("release", releases_with("config.yaml"), ids=lambda release: release.name)
 def test_released_settings_are_read_as_before(release, tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", "/home/ann")
     shutil.copy(release / "config.yaml", tmp_path)

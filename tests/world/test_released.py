@@ -4,13 +4,13 @@ import shutil
 
 import pytest
 
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 
 RUN, OWNER, SUCCESSOR = "0123456789abcdef" * 2, "0" * 16, "1" * 16
 ENDED, CUT_OFF = "upgrade-cp-01234567-0123456789ab-1", "upgrade-cp-01234567-ba9876543210-1"
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+@pytest.mark.parametrize("release", releases_with("node"), ids=lambda release: release.name)
 def test_records_of_a_released_helper_are_understood(local_node, release):
     local_node.install()
     shutil.copytree(release / "node", local_node.base, dirs_exist_ok=True)

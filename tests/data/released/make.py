@@ -1,42 +1,49 @@
-"""Writes the samples of release e9e9f789 with that release's own code; README.md says how to run it."""
+"""Writes the samples of a release with that release's own code; README.md says how to run it."""
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 import json
 import os
 import shutil
 import signal
 import subprocess
-import sys
-from contextlib import suppress
+from contextlib import chdir, suppress
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kubectl_upgrade.cli.commands.report import Form, written
+import msgspec
+
+from kubectl_upgrade.cli.commands.report import Form, format_report
 from kubectl_upgrade.cli.config import SETTINGS, Settings
+from kubectl_upgrade.downloader.files import Files, writing
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
-from kubectl_upgrade.gather_and_plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.model import names
+from kubectl_upgrade.model.download_index import INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex, image_path
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.names import PROBE_PATH
-from kubectl_upgrade.model.versions import RequestedVersion
+from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.repair.plan_file import load_any, write_repair
+from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
 from kubectl_upgrade.world.state import DirectoryState
 from kubectl_upgrade.world.stored_runs import stored_runs
 from tests.repair.matrix import SCENARIOS
 from tests.repair.world import Site
+from tests.support.label_pools import labelled, policy_choices
 from tests.world.stubs import stubbed
 
 FROM, TO = "v1.36.3", "v1.37.3"
@@ -121,7 +128,7 @@ async def at_once(function, *words):
 
 def upgrade_into(folder, *faults, options=None, campaign=None):
     """The state folder of an upgrade, its plan, and what was sent to the cluster and its nodes."""
-    model, plan = loop.run(planned(3, 2, options))
+    model, plan = loop.run(planned(1, 2, options))
     model.faults.add(*faults)
     seen, calls = simulated_world(model), []
     world = replace(
@@ -135,7 +142,7 @@ def upgrade_into(folder, *faults, options=None, campaign=None):
     sent = ",\n".join(json.dumps(call) for call in calls if not leaves_nothing(call))
     (folder / "sent.json").write_text(f"[\n{sent}\n]\n")
     (run,) = stored_runs(folder / "state")
-    (folder / "report.json").write_text(written(run.run, run.entries, Form.JSON))
+    (folder / "report.json").write_text(format_report(run.run, run.entries, Form.JSON))
 
 
 def marks(out):
@@ -181,7 +188,7 @@ sudoPasswordFile: /etc/upgrade-cp/sudo-password
 def settings(out):
     """A file with every setting, and how the release reads it."""
     file = out / "config.yaml"
-    file.write_text((out.parent / "5705a85/config.yaml").read_text() + NEW_SETTINGS)
+    file.write_text((Path(__file__).parent / "5705a85/config.yaml").read_text() + NEW_SETTINGS)
     read = Settings(file)
     said = {key: str(read.chosen(key).value) for key in SETTINGS}
     (out / "config.json").write_text(json.dumps(said, indent=2) + "\n")
@@ -213,7 +220,7 @@ async def interrupted_repair(folder):
 
 def repairs(out):
     """A plan for each simulated disaster, and an interrupted repair."""
-    folder = (out / "plans/repair").rename(out / "repair-plans")
+    folder = shutil.copytree("plans/repair", out / "repair-plans")
     for name, (build, choices) in SCENARIOS.items():
         (folder / f"{name}.yaml").write_text(write_repair(loop.run(Site(build()).plan(**choices))))
     digests = {file.name: digest(load_any(file.read_bytes(), str(file))) for file in sorted(folder.iterdir())}
@@ -221,26 +228,123 @@ def repairs(out):
     loop.run(interrupted_repair(out / "repair-broken-off"))
 
 
-def main():
-    out = Path(__file__).parent
-    asyncio.to_thread = at_once
-    for folder in filter(Path.is_dir, out.iterdir()):
-        shutil.rmtree(folder)
-    shutil.copytree("plans", out / "plans")
+FURTHER_CHOICES = """\
+apiVersion: upgrade-cp/v1
+kind: UpgradePolicy
+to: v1.37.3
+window: Sat,Sun 01:00-23:00 UTC
+exclude: [w3]
+surge: true
+reboot: always
+maxUnavailable: 2
+canary: 1
+soak: 10
+pools:
+- {name: web, selector: tier=web, maxUnavailable: 50%, drainTimeout: 2m, onDrainTimeout: skip-node}
+- {name: storage, selector: "tier in (ceph, database)", maxUnavailable: 1, canary: 0, drainTimeout: 45m}
+waivers:
+- {check: cgroup-v1, reason: nodes move to cgroup v2 next year, until: 2099-03-31}
+"""
+
+
+async def policy_plan(file):
+    chosen = policy_choices(file.read_text().partition("kind: UpgradePolicy\n")[2])
+    model = labelled("ceph", "web", "", "web", "database", version=FROM)
+    return plan_upgrade(await check_upgrade(simulated_world(model), chosen.requested, chosen.options))
+
+
+def policies(out):
+    """The release's example and a policy with further choices, each with the plan that the release made from it."""
+    folder = shutil.copytree("plans/policy", out / "policies")
+    (folder / "further-choices.yaml").write_text(FURTHER_CHOICES)
+    with TemporaryDirectory() as scratch, chdir(scratch):
+        for file in folder.iterdir():
+            (out / f"plans/policy-{file.name}").write_text(write(loop.run(policy_plan(file))))
+
+
+def downloaded_files():
+    """What `download` fetches for apt on amd64: path → the other fields of its entry in the index."""
+    files = {}
+    for version in map(Version.parse, (FROM, TO)):
+        files[f"deb/{version.line}/InRelease"] = {}
+        for name in KUBERNETES_BINARIES:
+            package = {"name": name, "version": f"{version.bare}-1.1", "architecture": "amd64"}
+            files[f"deb/{version.line}/amd64/{name}_{version.bare}-1.1.deb"] = package
+        for name, tag in image_tags(version).items():
+            files[image_path(f"{name}:{tag}", "amd64")] = {"name": name, "version": tag, "architecture": "amd64"}
+    return files
+
+
+def image_tags(version):
+    tags = {f"kube-{name}": str(version) for name in ("apiserver", "controller-manager", "scheduler", "proxy")}
+    return tags | {name: getattr(images_with(version), name) for name in ("etcd", "coredns", "pause")}
+
+
+async def plan_with_downloads(directory):
+    world = replace(simulated_world(sample(1, 1, FROM)), downloads=DownloadsDirectory(directory))
+    return plan_upgrade(await check_upgrade(world, RequestedVersion.parse(TO), Options()))
+
+
+def downloads(out):
+    """The index of a downloads directory in which each file contains its own path, and a plan that pins it."""
+    with TemporaryDirectory() as scratch:
+        files = Files(Path(scratch), print)
+        for path, identity in downloaded_files().items():
+            with writing(files.local(path)) as file:
+                file.write(path.encode())
+            files.add(path, **identity)
+        listed = tuple(files.listed[path] for path in sorted(files.listed))
+        index = DownloadIndex(image_tags={TO: image_tags(Version.parse(TO))}, files=listed)
+        (files.directory / INDEX_FILE).write_bytes(msgspec.json.format(msgspec.json.encode(index)) + b"\n")
+        (out / "plans/with-downloads.yaml").write_text(write(loop.run(plan_with_downloads(files.directory))))
+        (out / "downloads").mkdir()
+        shutil.copy(files.directory / INDEX_FILE, out / "downloads")
+
+
+def plans(out):
+    for file in Path("plans").glob("*.yaml"):
+        shutil.copy(file, out / "plans")
     more_plans(out / "plans")
-    repairs(out)
-    settings(out)
-    marks(out)
-    on_a_node(out)
+
+
+def runs(out):
     upgrade_into(out / "finished")
     upgrade_into(out / "broken-off", KILL)
+
+
+def campaigns(out):
     canary = Options(pool_options=PoolOptions(canary=1, pause=True))
     upgrade_into(out / "campaign-paused", options=canary, campaign=Campaign("2027-01"))
     upgrade_into(out / "campaign-done", campaign=Campaign("2027-01"))
+
+
+KINDS = {
+    "plans": plans,
+    "downloads": downloads,
+    "policies": policies,
+    "repairs": repairs,
+    "settings": settings,
+    "names": marks,
+    "node": on_a_node,
+    "runs": runs,
+    "campaigns": campaigns,
+}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("out", type=Path, help="a new directory, named after the release's commit")
+    parser.add_argument("kinds", nargs="+", choices=KINDS, help="what the release stores in a new form")
+    arguments = parser.parse_args()
+    out = arguments.out.absolute()
+    asyncio.to_thread = at_once
+    (out / "plans").mkdir(parents=True)
+    for kind in arguments.kinds:
+        KINDS[kind](out)
     files = sorted((out / "plans").iterdir())
     digests = {str(file.relative_to(out)): digest(load_checked(file.read_bytes(), str(file))) for file in files}
     (out / "digests.json").write_text(json.dumps(digests, indent=2) + "\n")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
