@@ -108,7 +108,7 @@ def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Fin
     index = facts.downloads.index if facts.downloads else DownloadIndex()
     dns = (one for one in facts.pod_images if one.of_kubeadm and "/coredns:" in one.image)
     applications += (one for one in dns if not all(index.image(one.image, node.architecture) for node in facts.linux))
-    receivers = {node.name for node in facts.linux if not (node.tainted or node.cordoned)}
+    receivers = {node.name for node in facts.linux if not (node.taints or node.cordoned)}
     lacking = {one.image: sorted(receivers - one.nodes) for one in applications}
     if missing := [f"{image} (not on {some_of(nodes)})" for image, nodes in lacking.items() if nodes]:
         message = f"a drain may move pods to nodes that do not list their images: {some_of(missing)}"

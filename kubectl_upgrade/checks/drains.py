@@ -12,43 +12,6 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 
 
-@Check(levels=(Level.WARN,), reads=("nodes", "pods", "budgets", "machines"), all_nodes=True)
-def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """The cluster has more than one worker, so that evicted pods have another node to run on.
-
-    The pods of the only worker are down until it is uncordoned, unless they tolerate the control plane's taint. A
-    PodDisruptionBudget that allows one eviction then allows no second one, because the first pod's replacement cannot
-    be scheduled, and the drain times out (https://github.com/kubernetes/kubernetes/issues/83307).
-    """
-    if context.short_run_id or isinstance(facts.pods, Unknown) or isinstance(facts.budgets, Unknown):
-        return  # a resumed run has cordoned nodes itself; unmanaged-pods and disruption-budgets report the others
-    able = [node for node in facts.linux if node.ready and not node.cordoned]
-    workers = [node for node in able if not node.control_plane]
-    places = workers or able
-    if len(places) != 1 or places[0] not in context.drained(facts.nodes):
-        return
-    (only,) = places
-    if any(
-        only.name in one.kubelets and one.max_surge not in {"0", "0%"} and one.max_unavailable in {"0", "0%"}
-        for one in facts.machines.deployments
-    ):
-        return  # its replacement is Ready before it is drained
-    elsewhere = any(node.control_plane for node in able if node is not only)
-    pods = [pod for pod in facts.pods if pod.node == only.name and not (elsewhere and pod.tolerates_control_plane)]
-    if not pods:
-        return
-    message = "no other node takes its pods: they are down while it is drained"
-    guarded = Counter((pod.namespace, name) for pod in pods for name in pod.budgets)
-    stuck = [str(budget) for budget in facts.budgets if guarded[budget.namespace, budget.name] > budget.allowed > 0]
-    if stuck:
-        message += f"; PDB {some_of(stuck)} allows only some of these evictions, so the drain will time out"
-    fix = "add a node until the upgrade is over"
-    if workers:
-        taint = f"{facts.control_planes[0].name} node-role.kubernetes.io/control-plane:NoSchedule-"
-        fix += f", or let a control plane take pods: kubectl taint nodes {taint}"
-    yield Finding(Level.WARN, message, only.name, fix)
-
-
 @Check(levels=(Level.WARN,), reads=("nodes", "pods"))
 def cluster_autoscaler(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """No cluster autoscaler deletes drained workers, or adds old ones, during the upgrade.

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -14,7 +15,7 @@ from kubectl_upgrade.model.workloads import SingleReplica
 _NAMED = 10
 
 
-@Check(levels=(Level.WARN,), reads=("nodes", "pods", "single_replicas"), all_nodes=True)
+@Check(levels=(Level.WARN,), reads=("nodes", "pods", "volumes", "single_replicas"), all_nodes=True)
 def single_replicas(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """With `--surge`, every Deployment with one replica stays available while its node is drained.
 
@@ -40,14 +41,11 @@ def drained_single_replicas(facts: Facts, context: CheckContext) -> Iterator[Sin
         return
     drained = {node.name for node in context.drained(facts.nodes)}
     pods = {pod.deployment: pod for pod in facts.pods if pod.node in drained}
-    usable = [node for node in facts.nodes if node.ready and not node.cordoned]
-    anywhere = {node.name for node in usable}
-    untainted = {node.name for node in usable if not (node.control_plane and node.tainted)}
+    destinations = Destinations(facts.nodes, facts.volumes)
     for one in facts.single_replicas:
         if pod := pods.get(one.name):
             if pod.node in context.replaced:
                 yield replace(one, obstacle="its node is a Machine, which its own controller drains")
                 continue
-            places = anywhere if pod.tolerates_control_plane else untainted
-            stuck = not one.obstacle and places <= {pod.node}
+            stuck = not one.obstacle and destinations.cannot_move(pod)
             yield replace(one, obstacle="no other node can run it") if stuck else one

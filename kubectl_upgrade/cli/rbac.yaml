@@ -14,6 +14,8 @@ rules:
 - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets], verbs: [list]}
 - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
 - {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
+# to know which pods a local volume keeps on their node; without this, a drain evicts them first, like any other pod
+- {apiGroups: [""], resources: [persistentvolumes], verbs: [list]}
 # a drain waits for the pods of Jobs that have no retry left; without this, it waits for those of all Jobs
 - {apiGroups: [batch], resources: [jobs], verbs: [list]}
 # a drain waits for GitHub runners that have a job; without this, it evicts them. Older releases of Actions Runner

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from kubectl_upgrade.facts import webhook_rules as rules
+from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.facts.webhook_rules import Webhook
-from kubectl_upgrade.facts.webhook_servers import WebhookReader, places_for
+from kubectl_upgrade.facts.webhook_servers import WebhookReader
 from kubectl_upgrade.model.network import NetworkDaemon
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.webhooks import BootNeed, BootWebhook, Route
@@ -62,7 +63,8 @@ async def _only_node(reader: WebhookReader, pods: Sequence[Json]) -> str:
     nodes = await reader.nodes()
     if isinstance(nodes, Unknown):
         return ""
-    names: list[str] = [*places_for(pods, nodes).union(pod["spec"]["nodeName"] for pod in pods)]
+    moving = [moving_pod(pod, ()) for pod in pods]
+    names = [*(await reader.places_for(moving, nodes)).union(pod.node for pod in moving)]
     return names[0] if len(names) == 1 else ""
 
 

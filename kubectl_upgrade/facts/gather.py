@@ -20,6 +20,7 @@ from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.machines.settings import with_settings
 from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes_apart
+from kubectl_upgrade.facts.placement import read_volume_affinities
 from kubectl_upgrade.facts.pods import (
     by_namespace,
     read_advertised_endpoint,
@@ -38,6 +39,7 @@ from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, nodes_to_drain
 from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.placement import VolumeAffinities
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.workloads import Controllers
@@ -93,7 +95,7 @@ async def gather(
     machines = await with_settings(api, objects_of_cluster(found, nodes))
     # with external etcd there is no member to ask on a control plane
     usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
-    hosts, (moving, budgets, controllers), (network, admission) = await asyncio.gather(
+    hosts, (moving, budgets, controllers, volumes), (network, admission) = await asyncio.gather(
         _hosts(
             world,
             in_place(nodes, machines),
@@ -125,6 +127,7 @@ async def gather(
         pods=moving,
         budgets=budgets,
         controllers=controllers,
+        volumes=volumes,
         admission=admission,
         machines=machines,
         kubelet_values=kubelet_config.plain_values(kubelets),
@@ -160,8 +163,8 @@ async def ask_for_drains(world: World, facts: Facts) -> Facts:
     """Adds pods and PodDisruptionBudgets to the facts, if they were left out because no drain was expected."""
     if facts.pods != _NOTHING_DRAINED:
         return facts
-    pods, budgets, controllers = await _drains(world.cluster, facts.nodes, None)
-    return replace(facts, pods=pods, budgets=budgets, controllers=controllers)
+    pods, budgets, controllers, volumes = await _drains(world.cluster, facts.nodes, None)
+    return replace(facts, pods=pods, budgets=budgets, controllers=controllers, volumes=volumes)
 
 
 async def ask_others_for_objects(world: World, facts: Facts) -> Facts:
@@ -268,17 +271,18 @@ async def _network_and_admission(
 
 async def _drains(
     api: Cluster, nodes: Sequence[NodeObject], target: Version | None
-) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]], Controllers]:
-    """The pods that drains will evict, with their PodDisruptionBudgets and controllers. All pods are listed in pages,
-    because one request per node would mean thousands of requests.
+) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]], Controllers, Maybe[VolumeAffinities]]:
+    """The pods that drains will evict, with their PodDisruptionBudgets, controllers and volumes. All pods are listed in
+    pages, because one request per node would mean thousands of requests.
     """
     if target is not None and not nodes_to_drain(nodes, target):
-        return _NOTHING_DRAINED, _NOTHING_DRAINED, Controllers()
+        return _NOTHING_DRAINED, _NOTHING_DRAINED, Controllers(), {}
     matchers = await read_pdbs(api)
     pods = await read_moving_pods(api, by_namespace(matchers))
     controllers = await read_controllers(api, () if isinstance(pods, Unknown) else {pod.kind for pod in pods})
     pdbs = matchers if isinstance(matchers, Unknown) else tuple(matcher.budget for matcher in matchers)
-    return pods, pdbs, controllers
+    has_claims = not isinstance(pods, Unknown) and any(pod.claims for pod in pods)
+    return pods, pdbs, controllers, await read_volume_affinities(api) if has_claims else {}
 
 
 async def _required_config_map(api: Cluster, path: str) -> Json:

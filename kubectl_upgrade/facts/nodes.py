@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from kubectl_upgrade.facts.shapes import NodeShape
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.placement import Taint
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
 
@@ -102,7 +103,11 @@ def node_object(raw: Json) -> NodeObject:
         kernel=info.get("kernelVersion", ""),
         architecture=info.get("architecture", ""),
         provider_id=raw.get("spec", {}).get("providerID", ""),
-        tainted=any(taint.get("effect") in _KEEP_AWAY for taint in raw.get("spec", {}).get("taints") or []),
+        taints=tuple(
+            Taint(taint["key"], taint["effect"], taint.get("value", ""))
+            for taint in raw.get("spec", {}).get("taints") or []
+            if taint.get("effect") in _KEEP_AWAY
+        ),
     )
 
 

@@ -1,45 +1,61 @@
-"""Rules out the nodes on which a pod can never be scheduled. Only the scheduler knows whether it fits on the others."""
+"""Reads what ties pods to nodes: their own spec, and the node affinity of their PersistentVolumes."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from functools import lru_cache
 
-from kubectl_upgrade.facts.pods import is_ready, selector
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.world import Json
+from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.shapes import VolumeShape
+from kubectl_upgrade.model.placement import NodeSelector, Placement, Requirement, Toleration, VolumeAffinities
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.world import Cluster, Json
 
-_CORDON_TAINT = "node.kubernetes.io/unschedulable"
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+# pods with the same requirements share one object
+_placement = lru_cache(10_000)(Placement)
 
 
-def may_run_on(pod: Json, node: Json) -> bool:
-    """Whether a replacement of the pod could be scheduled there. A cordon by this tool is temporary."""
-    spec, metadata, node_spec = pod["spec"], node["metadata"], node.get("spec", {})
-    labels = metadata.get("labels") or {}
-    is_cordoned = node_spec.get("unschedulable") and CORDON_ANNOTATION not in (metadata.get("annotations") or {})
-    taints = [one for one in node_spec.get("taints") or () if one["key"] != _CORDON_TAINT]
-    terms = (((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(_REQUIRED) or {}).get("nodeSelectorTerms")
-    return (
-        is_ready(node)
-        and not is_cordoned
-        and all(_tolerates(spec, taint) for taint in taints if taint["effect"] != "PreferNoSchedule")
-        and (spec.get("nodeSelector") or {}).items() <= labels.items()
-        and (not terms or any(_may_match(term, labels) for term in terms))
-    )
+def placement_of(pod: Json) -> Placement:
+    """The requirements in the pod's own spec."""
+    spec, selectors = pod["spec"], list[NodeSelector]()
+    if labels := spec.get("nodeSelector"):
+        selectors.append((tuple(Requirement(key, "In", (value,)) for key, value in labels.items()),))
+    if required := ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(_REQUIRED):
+        selectors.append(_node_selector(required))
+    return _placement(tuple(selectors), tuple(map(_toleration, spec.get("tolerations") or ())))
 
 
-def tolerates_cordon(pod: Json) -> bool:
-    """Whether a replacement of the pod can be scheduled on a cordoned node."""
-    return _tolerates(pod["spec"], {"key": _CORDON_TAINT, "effect": "NoSchedule"})
+def claims_of(pod: Json) -> tuple[str, ...]:
+    """`namespace/name` of the pod's PersistentVolumeClaims. A replacement gets new ephemeral volumes instead."""
+    sources = (volume.get("persistentVolumeClaim") for volume in pod["spec"].get("volumes") or ())
+    return tuple(f"{pod['metadata']['namespace']}/{source['claimName']}" for source in sources if source)
 
 
-def _tolerates(spec: Json, taint: Json) -> bool:
-    return any(
-        one.get("key", "") in {"", taint["key"]} and one.get("effect", "") in {"", taint["effect"]}
-        for one in spec.get("tolerations") or ()
-    )
+async def read_volume_affinities(cluster: Cluster) -> Maybe[VolumeAffinities]:
+    """A PersistentVolume names its claim, so the claims need not be read. The permission is optional."""
+    listed = cluster.list_mapped("/api/v1/persistentvolumes", _volume_affinity, shape=VolumeShape)
+    volumes = await unless_forbidden(listed, "list persistentvolumes")
+    return Unknown(volumes.reason, needed=False) if isinstance(volumes, Unknown) else dict(volumes)
 
 
-def _may_match(term: Json, labels: Mapping[str, str]) -> bool:
-    expressions = [one for one in term.get("matchExpressions") or () if one["operator"] not in {"Gt", "Lt"}]
-    return selector({"matchExpressions": expressions})(labels)
+def _volume_affinity(volume: Json) -> tuple[str, NodeSelector | None] | None:
+    # a released volume still names its former claim, whose name a new claim may have
+    if volume.get("status", {}).get("phase") != "Bound":
+        return None
+    claim, required = volume["spec"]["claimRef"], (volume["spec"].get("nodeAffinity") or {}).get("required")
+    return f"{claim['namespace']}/{claim['name']}", _node_selector(required) if required else None
+
+
+def _node_selector(raw: Json) -> NodeSelector:
+    return tuple(map(_term, raw.get("nodeSelectorTerms") or ()))
+
+
+def _term(raw: Json) -> tuple[Requirement, ...]:
+    entries = (*(raw.get("matchExpressions") or ()), *(raw.get("matchFields") or ()))
+    return tuple(Requirement(entry["key"], entry["operator"], tuple(entry.get("values") or ())) for entry in entries)
+
+
+def _toleration(raw: Json) -> Toleration:
+    """The operators Gt and Lt count like Exists, so that they never rule a node out by mistake."""
+    is_equal = raw.get("key") and raw.get("operator", "Equal") in {"", "Equal"}
+    return Toleration(raw.get("key", ""), raw.get("effect", ""), raw.get("value", "") if is_equal else None)

@@ -13,7 +13,7 @@ from typing import TypeAlias
 
 from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.nodes import CONTROL_PLANE_LABEL
+from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
@@ -93,11 +93,8 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
         budgets=budgets,
-        tolerates_control_plane=any(
-            toleration.get("key", "") in {"", CONTROL_PLANE_LABEL}
-            and toleration.get("effect", "") in {"", "NoSchedule"}
-            for toleration in pod["spec"].get("tolerations") or ()
-        ),
+        placement=placement_of(pod),
+        claims=claims_of(pod),
     )
 
 

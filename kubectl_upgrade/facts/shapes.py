@@ -44,6 +44,7 @@ class _NodeInfo(TypedDict, total=False):
 
 class _Taint(TypedDict, total=False):
     key: str
+    value: str
     effect: str
 
 
@@ -69,11 +70,15 @@ class NodeShape(TypedDict, total=False):
 
 class _Volume(TypedDict, total=False):
     emptyDir: dict[str, Any] | None
+    persistentVolumeClaim: dict[str, Any] | None
 
 
-class _Toleration(TypedDict, total=False):
-    key: str
-    effect: str
+class _Toleration(_Taint, total=False):
+    operator: str
+
+
+class _Affinity(TypedDict, total=False):
+    nodeAffinity: dict[str, Any] | None
 
 
 class _Probe(TypedDict, total=False):
@@ -94,6 +99,8 @@ class _PodSpec(TypedDict, total=False):
     terminationGracePeriodSeconds: int
     nodeName: str
     restartPolicy: str
+    nodeSelector: dict[str, str] | None
+    affinity: _Affinity | None
     tolerations: list[_Toleration] | None
     volumes: list[_Volume] | None
 
@@ -113,6 +120,17 @@ class PodShape(TypedDict, total=False):
 
     metadata: _Metadata
     spec: _PodSpec
+    status: _PodStatus
+
+
+class _VolumeSpec(_Affinity, total=False):
+    claimRef: dict[str, Any] | None
+
+
+class VolumeShape(TypedDict, total=False):
+    """The fields of a PersistentVolume that tie the pods of its claim to nodes."""
+
+    spec: _VolumeSpec
     status: _PodStatus
 
 

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import islice
 from typing import NamedTuple
 
 from kubectl_upgrade.facts import webhook_rules as rules
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
-from kubectl_upgrade.facts.placement import may_run_on, tolerates_cordon
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.placement import read_volume_affinities
 from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move, selector
-from kubectl_upgrade.facts.shapes import NodeShape, PodShape
+from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.facts.webhook_rules import Request, Webhook
+from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.model.nodes import MovingPod, NodeObject
+from kubectl_upgrade.model.placement import CORDON_TAINT
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.webhooks import Need, ServedWebhook
 from kubectl_upgrade.model.workloads import STATEFUL_SET
@@ -20,8 +23,6 @@ from kubectl_upgrade.world import Cluster, Json
 
 # the API server sets it on every namespace
 _NAME_LABEL = "kubernetes.io/metadata.name"
-# a pod with a second node to go to survives any drain
-_ENOUGH_PLACES = 2
 # a drain waits until the kubelet has reported the end of an evicted pod
 _TO_EVICT = (rules.EVICTION, rules.POD_STATUS)
 
@@ -47,7 +48,7 @@ class WebhookReader:
     cluster: Cluster
     _servers: dict[str, Maybe[Servers]] = field(default_factory=dict)
     _namespaces: dict[str, Maybe[Json] | None] = field(default_factory=dict)
-    _nodes: Maybe[Sequence[Json]] | None = None
+    _nodes: Maybe[Sequence[NodeObject]] | None = None
 
     async def served(self, webhook: Webhook) -> ServedWebhook | None:
         """None if no drain can take the webhook down, or if none depends on it."""
@@ -61,23 +62,28 @@ class WebhookReader:
         if isinstance(nodes, Unknown):
             return ServedWebhook(name=webhook.name, service=webhook.service, pods=nodes, intercepts={})
         names = {pod["spec"]["nodeName"] for pod in pods}
-        intercepts = await self._intercepts(webhook, pods, [one for one in nodes if _name(one) in names])
+        intercepts = await self._intercepts(webhook, pods, [node for node in nodes if node.name in names])
         if not intercepts:
             return None
+        moving = tuple(moving_pod(pod, ()) for pod in pods)
         return ServedWebhook(
             name=webhook.name,
             service=webhook.service,
-            pods=tuple(moving_pod(pod, ()) for pod in pods),
-            places=places_for(pods, nodes),
-            tolerates_cordon=any(map(tolerates_cordon, pods)),
+            pods=moving,
+            places=await self.places_for(moving, nodes),
+            tolerates_cordon=any(pod.placement.tolerates(CORDON_TAINT) for pod in moving),
             intercepts=intercepts,
         )
 
-    async def nodes(self) -> Maybe[Sequence[Json]]:
+    async def nodes(self) -> Maybe[Sequence[NodeObject]]:
         if self._nodes is None:
-            listed = self.cluster.list_mapped("/api/v1/nodes", lambda node: node, shape=NodeShape)
-            self._nodes = await unless_forbidden(listed, "list nodes")
+            self._nodes = await unless_forbidden(read_nodes(self.cluster), "list nodes")
         return self._nodes
+
+    async def places_for(self, pods: Sequence[MovingPod], nodes: Sequence[NodeObject]) -> frozenset[str]:
+        """Nodes on which a replacement of one of these pods may run: up to two for each pod."""
+        volumes = await read_volume_affinities(self.cluster) if any(pod.claims for pod in pods) else {}
+        return frozenset[str]().union(*map(Destinations(nodes, volumes).of, pods))
 
     async def servers(self, webhook: Webhook) -> Maybe[Servers]:
         if webhook.service not in self._servers:
@@ -98,12 +104,14 @@ class WebhookReader:
         pods = await unless_forbidden(kept, f"list pods in {namespace}")
         return pods if isinstance(pods, Unknown) else Servers(pods)
 
-    async def _intercepts(self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[Json]) -> dict[Need, bool]:
+    async def _intercepts(
+        self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[NodeObject]
+    ) -> dict[Need, bool]:
         own, labels = pods[0]["metadata"]["namespace"], _labels(pods[0])
         evicted = await self._other_namespaces(webhook, pods)
         # Evictions and Bindings have no labels, and neither have the Leases of this tool and of leader elections
         requests: list[tuple[Need, Request, str, Mapping[str, str]]] = [
-            *((Need.NODES, request, "", _labels(node)) for request in rules.NODE_UPDATES for node in nodes),
+            *((Need.NODES, request, "", node.labels) for request in rules.NODE_UPDATES for node in nodes),
             (Need.LEASES, rules.LEASE_UPDATE, "kube-system", {}),
             *((Need.EVICTIONS, one, space, {}) for one in _TO_EVICT for space in evicted),
             (Need.OWN_CREATION, rules.POD_CREATION, own, labels),
@@ -151,12 +159,6 @@ class WebhookReader:
                 return None
             labels |= _labels(namespace)
         return selector(raw)(labels)
-
-
-def places_for(pods: Sequence[Json], nodes: Iterable[Json]) -> frozenset[str]:
-    """Up to two nodes on which a replacement of one of these pods may run."""
-    allowed = (_name(node) for node in nodes if any(may_run_on(pod, node) for pod in pods))
-    return frozenset(islice(allowed, _ENOUGH_PLACES))
 
 
 def _ready_targets(slices: Iterable[Json]) -> Iterator[str]:

@@ -1,7 +1,7 @@
 """Finds the forecast's outages that never end, because the workload serves a webhook that must admit the uncordon.
 
-The check drained-webhooks finds those that taints and node labels cause. Only the scheduler knows about the others,
-such as a lack of capacity or a local volume.
+The check drained-webhooks finds those that taints, node labels and volumes cause. Only the scheduler knows about the
+others, such as a lack of capacity.
 """
 
 from __future__ import annotations

@@ -29,6 +29,7 @@ from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
 from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, PodImage, Updates
+from kubectl_upgrade.model.placement import VolumeAffinities
 from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, Reboot, System
 from kubectl_upgrade.model.try_pod import PodTest
@@ -80,6 +81,8 @@ class Facts:
     budgets: Maybe[tuple[Pdb, ...]] = NOT_ASKED
     controllers: Controllers = field(default_factory=Controllers)
     """read together with `pods`"""
+    volumes: Maybe[VolumeAffinities] = field(default_factory=dict)
+    """read if one of `pods` has a claim"""
     single_replicas: tuple[SingleReplica, ...] = ()
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
+from kubectl_upgrade.model.placement import Placement, Taint
 from kubectl_upgrade.model.text import natural_sort_key
 from kubectl_upgrade.model.versions import Version
 
@@ -38,8 +39,8 @@ class NodeObject:
     """`amd64`"""
     provider_id: str = ""
     """spec.providerID, which the cloud provider sets"""
-    tainted: bool = False
-    """it takes only pods that tolerate one of its taints"""
+    taints: tuple[Taint, ...] = ()
+    """those that keep pods away: with the effect NoSchedule or NoExecute"""
 
     @property
     def has_containerd(self) -> bool:
@@ -108,8 +109,9 @@ class MovingPod:
     ready: bool = True
     budgets: tuple[str, ...] = ()
     """names of the PodDisruptionBudgets in its namespace that select it"""
-    tolerates_control_plane: bool = False
-    """it tolerates the taint of control plane nodes, as CoreDNS does"""
+    placement: Placement = field(default_factory=Placement)
+    claims: tuple[str, ...] = ()
+    """`namespace/name` of its PersistentVolumeClaims"""
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"

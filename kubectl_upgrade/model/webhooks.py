@@ -34,7 +34,7 @@ class ServedWebhook:
     pods: Maybe[tuple[MovingPod, ...]]
     """the Ready pods behind the Service"""
     places: frozenset[str] = frozenset()
-    """up to two schedulable nodes that the pods' tolerations, nodeSelectors and node affinities allow"""
+    """schedulable nodes on which the pods may run: up to two for each pod"""
     tolerates_cordon: bool = False
     intercepts: Mapping[Need, bool]
     """the requests that the webhook intercepts: True if that is certain, and False if matchConditions, or labels that

@@ -27,6 +27,7 @@ RUNNERS = "/apis/actions.github.com/v1alpha1/ephemeralrunners"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 AUTOSCALERS = "/apis/autoscaling/v2/horizontalpodautoscalers"
 CLAIMS = "/api/v1/persistentvolumeclaims"
+VOLUMES = "/api/v1/persistentvolumes"
 JOBS = "/apis/batch/v1/jobs"
 MUTATING_WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
 VALIDATING_WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
@@ -71,6 +72,7 @@ RESOURCES = {
     SIGNING_REQUESTS: ("CertificateSigningRequest", False),
     AUTOSCALERS: ("HorizontalPodAutoscaler", True),
     CLAIMS: ("PersistentVolumeClaim", True),
+    VOLUMES: ("PersistentVolume", False),
     JOBS: ("Job", True),
     MUTATING_WEBHOOKS: ("MutatingWebhookConfiguration", False),
     VALIDATING_WEBHOOKS: ("ValidatingWebhookConfiguration", False),

@@ -7,7 +7,16 @@ from datetime import timedelta
 from kubectl_upgrade.model.errors import ApiError, ConflictError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import controllers, identity, objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, DAEMON_SETS, JOBS, PODS, REPLICA_SETS, STATEFUL_SETS, Location
+from kubectl_upgrade.simulation.api_paths import (
+    BUDGETS,
+    DAEMON_SETS,
+    JOBS,
+    PODS,
+    REPLICA_SETS,
+    STATEFUL_SETS,
+    VOLUMES,
+    Location,
+)
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sandboxes import in_sandbox
@@ -174,7 +183,7 @@ class Workloads:
             self._schedule(pod)
 
     def _schedule(self, obj: Json, *, at_once: bool = False) -> None:
-        pinned = obj["spec"].get("nodeSelector", {}).get("kubernetes.io/hostname")
+        pinned = obj["spec"].get("nodeSelector", {}).get("kubernetes.io/hostname") or self._node_of_volume(obj)
         anywhere = "tolerations" in obj["spec"]
         if pinned is None:
             node = self._place(anywhere)
@@ -193,6 +202,15 @@ class Workloads:
         else:
             self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
 
+    def _node_of_volume(self, pod: Json) -> str | None:
+        """Only local volumes are simulated, which have the name of their claim."""
+        for source in pod["spec"].get("volumes", ()):
+            claim = source.get("persistentVolumeClaim")
+            if claim and (volume := self._cluster.store.find(VOLUMES, claim["claimName"])):
+                (term,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
+                return str(term["matchExpressions"][0]["values"][0])
+        return None
+
     def _place(self, anywhere: bool) -> str:  # noqa: FBT001 - a pod either may go to a control plane or not
         """The next node, in turn, that accepts the pod; empty without one."""
         nodes = self._cluster.nodes
@@ -209,7 +227,8 @@ class Workloads:
         node = self._cluster.nodes.get(name)
         if node is None or self._cluster.node_object(node)["spec"].get("unschedulable"):
             return False
-        return self._cluster.ready(node) and (anywhere or not node.control_plane)
+        is_reserved = node.control_plane and bool(self._cluster.node_object(node)["spec"].get("taints"))
+        return self._cluster.ready(node) and (anywhere or not is_reserved)
 
     def run_pod(self, obj: Json) -> None:
         """Start the containers of a scheduled pod."""
@@ -249,5 +268,5 @@ class Workloads:
 
 def _pod_fields(template: Json) -> Json:
     """The fields of a template's spec that the simulation acts on, apart from the container."""
-    keys = ("restartPolicy", "nodeSelector", "hostNetwork")
+    keys = ("restartPolicy", "nodeSelector", "hostNetwork", "volumes")
     return {key: template["spec"][key] for key in keys if key in template["spec"]}

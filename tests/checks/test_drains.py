@@ -9,7 +9,6 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
-from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.nodes import MovingPod, Pdb, nodes_to_drain
 from kubectl_upgrade.model.unknown import Unknown
@@ -217,60 +216,6 @@ def test_unknown_pods_are_reported_once() -> None:
         assert finding.level is Level.WARN
         assert "this identity may not list" in finding.message
         assert not findings_of(facts, check, "v1.34.9")
-
-
-PODS = [pod("a", "w1", budgets=("web",)), pod("b", "w1", budgets=("web",))]
-
-
-@pytest.mark.parametrize(
-    ("cluster", "only"),
-    [
-        ({"workers": 1}, "w1"),
-        ({"workers": 2}, None),
-        ({"workers": 2, "nodes": {"w2": {"cordoned": True}}}, "w1"),
-        ({"workers": 2, "nodes": {"w2": {"ready": False}}}, "w1"),
-        ({"workers": 1, "version": "v1.35.0"}, None),
-        ({"control_planes": 1, "workers": 0}, "cp1"),
-        ({"control_planes": 3, "workers": 0}, None),
-    ],
-)
-def test_the_only_node_for_pods_is_named(cluster, only):
-    facts = with_pods(sample_facts(**cluster), pod("a", "w1"), pod("b", "cp1"))
-    findings = findings_of(facts, "only-worker")
-    assert [finding.node for finding in findings] == ([only] if only else [])
-    assert all(finding.level is Level.WARN for finding in findings)
-    assert all(("kubectl taint nodes cp1" in finding.fix) == (only == "w1") for finding in findings)
-
-
-@pytest.mark.parametrize(("allowed", "hangs"), [(1, True), (2, False)])
-def test_a_budget_that_holds_the_drain_is_named(allowed, hangs):
-    facts = with_pods(sample_facts(workers=1), *PODS, budgets=(budget("maxUnavailable: 1", allowed=allowed),))
-    (finding,) = findings_of(facts, "only-worker")
-    assert ("PDB shop/web allows only some of these evictions" in finding.message) == hangs
-
-
-@pytest.mark.parametrize(
-    ("toleration", "warns"),
-    [
-        ({"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}, False),
-        ({"operator": "Exists"}, False),
-        ({"operator": "Exists", "effect": "NoExecute"}, True),
-        ({"key": "dedicated"}, True),
-    ],
-)
-def test_pods_that_tolerate_control_planes_have_another_node(toleration, warns):
-    raw = {"metadata": {"namespace": "shop", "name": "a"}, "spec": {"nodeName": "w1", "tolerations": [toleration]}}
-    facts = with_pods(sample_facts(workers=1), moving_pod(raw, ()))
-    assert bool(findings_of(facts, "only-worker")) == warns
-    alone = with_pods(sample_facts(control_planes=1, workers=0), replace(moving_pod(raw, ()), node="cp1"))
-    assert findings_of(alone, "only-worker")
-
-
-def test_there_is_no_finding_without_pods_or_when_the_worker_is_left_out():
-    facts = sample_facts(workers=1)
-    assert not findings_of(facts, "only-worker")
-    assert not findings_of(with_pods(facts, *PODS), "only-worker", left_out=frozenset({"w1"}))
-    assert not findings_of(with_pods(facts, *PODS), "only-worker", "v1.34.9")
 
 
 AUTOSCALER = [

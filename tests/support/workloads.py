@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import replace
 
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import JOBS, PODS, STATEFUL_SETS
+from kubectl_upgrade.simulation.api_paths import JOBS, PODS, STATEFUL_SETS, VOLUMES
 from kubectl_upgrade.simulation.controllers import start_member
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.health_gate import pods_of
@@ -17,6 +17,23 @@ DO_NOT_EVICT = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}
 def pinned(node):
     """The fields of a pod's spec that keep it on this node, as a local volume would."""
     return {"nodeSelector": {"kubernetes.io/hostname": node}}
+
+
+def local_volume(model, name, node):
+    """Add a bound local PersistentVolume. Returns the fields of a pod's spec that mount it."""
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    spec = {
+        "local": {"path": f"/srv/{name}"},
+        "claimRef": {"kind": "PersistentVolumeClaim", "namespace": "shop", "name": name},
+        "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+    }
+    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": spec}
+    model.store.add(VOLUMES, volume | {"status": {"phase": "Bound"}})
+    return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
+
+
+def remove_taints(model, node):
+    model.node_object(model.nodes[node])["spec"]["taints"] = []
 
 
 def _add(model, kind, name, pod, spec):

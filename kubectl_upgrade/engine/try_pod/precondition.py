@@ -137,7 +137,7 @@ def _why_not_required(plan: Plan, stage: Stage) -> str:
 def _receivers(nodes: Sequence[NodeObject]) -> list[str]:
     """The nodes that take ordinary pods. If all nodes have taints, the cluster's pods must tolerate some of them."""
     schedulable = [node for node in nodes if node.ready and not node.cordoned and not node.windows]
-    untainted = [node for node in schedulable if not node.tainted]
+    untainted = [node for node in schedulable if not node.taints]
     workers = [node for node in schedulable if not node.control_plane]
     return [node.name for node in untainted or workers or schedulable]
 

@@ -1,0 +1,64 @@
+"""The one rule for the nodes to which an evicted pod can move. Checks, drains and the forecast all use it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from itertools import islice
+
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.nodes import MovingPod, NodeObject
+from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Requirement, VolumeAffinities
+from kubectl_upgrade.model.unknown import Maybe, Unknown
+
+# a pod that has two nodes to go to survives the drain of either
+_ENOUGH = 2
+
+
+class Destinations:
+    """The Linux nodes that take new pods. A volume that could not be read rules no node out."""
+
+    def __init__(self, nodes: Iterable[NodeObject], volumes: Maybe[VolumeAffinities]) -> None:
+        self._nodes = [node for node in nodes if _takes_pods(node)]
+        self._volumes: VolumeAffinities = {} if isinstance(volumes, Unknown) else volumes
+        self._allowed: dict[Placement, frozenset[str]] = {}
+        self._by_label: dict[str, dict[str | None, list[NodeObject]]] = {}
+
+    def of(self, pod: MovingPod) -> frozenset[str]:
+        """Up to two nodes on which the pod's replacement may run. Its present node may be one of them."""
+        of_volumes = tuple(filter(None, map(self._volumes.get, pod.claims)))
+        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *of_volumes))
+        if placement not in self._allowed:
+            allowed = (node.name for node in self._candidates(placement) if _allows(placement, node))
+            self._allowed[placement] = frozenset(islice(allowed, _ENOUGH))
+        return self._allowed[placement]
+
+    def cannot_move(self, pod: MovingPod) -> bool:
+        """Whether the pod's replacement has to wait until its node is uncordoned."""
+        return self.of(pod) <= {pod.node} and not pod.placement.tolerates(CORDON_TAINT)
+
+    def _candidates(self, placement: Placement) -> Sequence[NodeObject]:
+        """Narrow the nodes down by a required label, or each local volume would be compared with every node."""
+        required = (
+            requirement for selector in placement.selectors if len(selector) == 1 for requirement in selector[0]
+        )
+        return min(map(self._may_meet, required), key=len, default=self._nodes)
+
+    def _may_meet(self, requirement: Requirement) -> Sequence[NodeObject]:
+        if requirement.operator != "In" or len(requirement.values) != 1:
+            return self._nodes
+        if requirement.key not in self._by_label:
+            by_value = self._by_label[requirement.key] = defaultdict(list)
+            for node in self._nodes:
+                by_value[requirement.value_on(node.name, node.labels)].append(node)
+        return self._by_label[requirement.key][requirement.values[0]]
+
+
+def _takes_pods(node: NodeObject) -> bool:
+    """A cordon by this tool is temporary."""
+    return node.ready and not node.windows and (not node.cordoned or CORDON_ANNOTATION in node.annotations)
+
+
+def _allows(placement: Placement, node: NodeObject) -> bool:
+    taints = (taint for taint in node.taints if taint.key != CORDON_TAINT.key)
+    return placement.selects(node.name, node.labels) and all(map(placement.tolerates, taints))

@@ -1,0 +1,84 @@
+"""What a pod requires of its node: a node selector, node affinity, tolerations, and the node affinity of volumes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple, TypeAlias
+
+# the only key that matchFields may have
+_NAME_FIELD = "metadata.name"
+
+
+class Taint(NamedTuple):
+    """A taint of a Node."""
+
+    key: str
+    effect: str
+    value: str = ""
+
+
+CORDON_TAINT = Taint("node.kubernetes.io/unschedulable", "NoSchedule")
+
+
+class Toleration(NamedTuple):
+    """A toleration of a pod. An empty key or effect matches all of them."""
+
+    key: str = ""
+    effect: str = ""
+    value: str | None = None
+    """None matches all values"""
+
+    def matches(self, taint: Taint) -> bool:
+        return self.key in {"", taint.key} and self.effect in {"", taint.effect} and self.value in {None, taint.value}
+
+
+class Requirement(NamedTuple):
+    """A NodeSelectorRequirement."""
+
+    key: str
+    operator: str
+    values: tuple[str, ...] = ()
+
+    def value_on(self, node_name: str, labels: Mapping[str, str]) -> str | None:
+        return node_name if self.key == _NAME_FIELD else labels.get(self.key)
+
+    def matches(self, node_name: str, labels: Mapping[str, str]) -> bool:
+        value = self.value_on(node_name, labels)
+        if value is None:
+            return self.operator in {"NotIn", "DoesNotExist"}
+        if self.operator in {"In", "NotIn"}:
+            return (value in self.values) == (self.operator == "In")
+        if self.operator in {"Gt", "Lt"}:
+            return self._compares(value)
+        return self.operator == "Exists"
+
+    def _compares(self, value: str) -> bool:
+        try:
+            difference = int(value) - int(self.values[0])
+        except (ValueError, IndexError):
+            return False
+        return difference > 0 if self.operator == "Gt" else difference < 0
+
+
+NodeSelector: TypeAlias = tuple[tuple[Requirement, ...], ...]
+"""A node has to meet all requirements of at least one term. An empty term matches no node."""
+VolumeAffinities: TypeAlias = Mapping[str, NodeSelector | None]
+"""`namespace/name` of each bound PersistentVolumeClaim → the node affinity of its volume, if that has one."""
+
+
+class Placement(NamedTuple):
+    """The part of a pod's spec that rules nodes out. Only the scheduler knows whether the pod fits on the others."""
+
+    selectors: tuple[NodeSelector, ...] = ()
+    """a node has to match all of them"""
+    tolerations: tuple[Toleration, ...] = ()
+
+    def selects(self, node_name: str, labels: Mapping[str, str]) -> bool:
+        return all(_matches(selector, node_name, labels) for selector in self.selectors)
+
+    def tolerates(self, taint: Taint) -> bool:
+        return any(toleration.matches(taint) for toleration in self.tolerations)
+
+
+def _matches(selector: NodeSelector, node_name: str, labels: Mapping[str, str]) -> bool:
+    return any(term and all(requirement.matches(node_name, labels) for requirement in term) for term in selector)

@@ -1,0 +1,132 @@
+"""Which pods cannot move, and which workloads the drains take down for that reason."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubectl_upgrade.facts.nodes import node_object
+from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.simulation.api_paths import VOLUMES
+from tests.support import harm
+from tests.support.add_ons import add_pdb
+from tests.support.drains import options, small
+from tests.support.workloads import add_job, add_stateful_set, local_volume, pinned, remove_taints
+
+
+def node(name, labels=None, *, ready="True", annotations=None, **spec):
+    status = {"nodeInfo": {"kubeletVersion": "v1.34.1"}, "conditions": [{"type": "Ready", "status": ready}]}
+    metadata = {"name": name, "uid": name, "labels": labels, "annotations": annotations}
+    return node_object({"metadata": metadata, "spec": spec, "status": status})
+
+
+def affinity(*terms):
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": list(terms)}}
+    return {"affinity": {"nodeAffinity": required}}
+
+
+def term(key, operator, *values, match="matchExpressions"):
+    return {match: [{"key": key, "operator": operator, "values": list(values)}]}
+
+
+def tolerating(**toleration):
+    return {"tolerations": [toleration]}
+
+
+GPU = {"taints": [{"key": "dedicated", "value": "gpu", "effect": "NoSchedule"}]}
+CORDON = {"unschedulable": True, "taints": [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}]}
+
+
+@pytest.mark.parametrize(
+    ("spec", "other", "moves"),
+    [
+        ({}, node("w2"), True),
+        ({}, node("w2", ready="False"), False),
+        ({}, node("w2", **CORDON), False),
+        ({}, node("w2", annotations={CORDON_ANNOTATION: "0123abcd"}, **CORDON), True),
+        ({}, node("w2", {"kubernetes.io/os": "windows"}), False),
+        ({}, node("w2", **GPU), False),
+        ({}, node("w2", taints=[{"key": "spot", "effect": "PreferNoSchedule"}]), True),
+        (tolerating(key="dedicated", value="gpu"), node("w2", **GPU), True),
+        (tolerating(key="dedicated", value="db"), node("w2", **GPU), False),
+        (tolerating(key="dedicated", operator="Exists"), node("w2", **GPU), True),
+        (tolerating(operator="Exists", effect="NoExecute"), node("w2", **GPU), False),
+        (tolerating(operator="Exists"), node("w2", ready="False"), True),  # it starts again on its cordoned node
+        ({"nodeSelector": {"disk": "ssd"}}, node("w2", {"disk": "ssd"}), True),
+        ({"nodeSelector": {"disk": "ssd"}}, node("w2", {"disk": "hdd"}), False),
+        ({"nodeSelector": {"disk": "ssd", "zone": "a"}}, node("w2", {"disk": "ssd"}), False),
+        (affinity(term("zone", "In", "a", "b")), node("w2", {"zone": "b"}), True),
+        (affinity(term("zone", "In", "a"), term("zone", "In", "b")), node("w2", {"zone": "b"}), True),
+        (affinity(term("zone", "NotIn", "b")), node("w2", {"zone": "b"}), False),
+        (affinity(term("zone", "NotIn", "b")), node("w2"), True),
+        (affinity(term("zone", "Exists")), node("w2"), False),
+        (affinity(term("zone", "DoesNotExist")), node("w2", {"zone": "b"}), False),
+        (affinity(term("cores", "Gt", "8")), node("w2", {"cores": "16"}), True),
+        (affinity(term("cores", "Gt", "8")), node("w2", {"cores": "8"}), False),
+        (affinity(term("cores", "Lt", "8")), node("w2", {"cores": "many"}), False),
+        (affinity(term("metadata.name", "In", "w1", match="matchFields")), node("w2"), False),
+        (affinity(term("metadata.name", "In", "w2", match="matchFields")), node("w2"), True),
+        (affinity({}), node("w2"), False),
+    ],
+)
+def test_a_pod_moves_only_to_a_node_that_its_spec_allows(spec, other, moves):
+    pod = moving_pod({"metadata": {"namespace": "shop", "name": "db"}, "spec": {"nodeName": "w1", **spec}}, ())
+    own = node("w1", {"disk": "ssd", "zone": "a"})
+    assert Destinations([own, other], {}).cannot_move(pod) != moves
+
+
+async def warnings(operator, to="v1.35.4"):
+    return [entry for entry in (await operator.plan(to, options())).preflight if entry.check == "only-worker"]
+
+
+async def test_the_advice_for_the_only_worker_removes_the_warning():
+    operator = small(workers=1)
+    harm.deploy(operator.model, "cart", "w1", "w1")
+    (warning,) = await warnings(operator)
+    assert warning.node == "w1"
+    assert "shop/cart" in warning.message
+    assert "coredns" not in warning.message
+    assert warning.fix.endswith("kubectl taint nodes cp1 node-role.kubernetes.io/control-plane:NoSchedule-")
+    remove_taints(operator.model, "cp1")
+    assert not await warnings(operator)
+
+
+async def test_a_local_volume_keeps_its_pod_on_the_node():
+    operator = small(workers=2)
+    add_stateful_set(operator.model, "db", "w2", pod=local_volume(operator.model, "data", "w2"))
+    (warning,) = await warnings(operator)
+    assert warning.node == "w2"
+    assert warning.message.endswith(": shop/db")
+    assert "add a node" not in warning.fix
+
+
+async def test_a_volume_that_is_released_or_unreadable_rules_no_node_out():
+    operator = small(workers=2)
+    add_stateful_set(operator.model, "db", "w2", pod=local_volume(operator.model, "data", "w2"))
+    operator.model.denied.add("list persistentvolumes")
+    assert not await warnings(operator)
+    operator.model.denied.clear()
+    operator.model.store.find(VOLUMES, "data")["status"]["phase"] = "Released"
+    assert not await warnings(operator)
+
+
+async def test_jobs_and_nodes_that_are_not_drained_cause_no_warning():
+    operator = small(workers=2)
+    add_job(operator.model, "report", "w1")["spec"]["template"]["spec"] |= pinned("w1")
+    for pod in operator.model.store.pods_on("w1"):
+        if pod["metadata"]["name"].startswith("report"):
+            pod["spec"] |= pinned("w1")
+    assert not await warnings(operator)
+    add_stateful_set(operator.model, "db", "w1", pod=pinned("w1"))
+    assert await warnings(operator)
+    assert not await warnings(operator, "v1.34.9")
+
+
+@pytest.mark.parametrize(("allowed", "times_out"), [(1, True), (2, False)])
+async def test_a_pdb_that_allows_only_some_evictions_is_named(allowed, times_out):
+    operator = small(workers=1)
+    harm.deploy(operator.model, "cart", "w1", "w1")
+    add_pdb(operator.model, "cart", {"k8s-app": "cart"}, maxUnavailable=allowed)
+    (warning,) = await warnings(operator)
+    assert ("PDB shop/cart allows only some of these evictions" in warning.message) == times_out
