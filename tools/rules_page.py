@@ -84,6 +84,8 @@ def _changes(rules: Rules) -> Iterator[str]:
             f"With **cri-dockerd** up to at least {docker.last_affected.bare}, `kubectl exec` and `attach` fail unless "
             f"the feature gate `{docker.gate}` is off ([source]({docker.source}))."
         )
+    if rules.undrained.tested:
+        yield "`--no-drain` is allowed for the upgrade from the previous minor version."
     for patch in rules.bad_patches:
         yield f"**{patch.version}** has a known defect: {patch.why}; {patch.fix} ([source]({patch.source}))."
     for note in rules.notes:

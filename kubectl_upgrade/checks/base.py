@@ -182,6 +182,8 @@ class CheckContext:
     """the Kubernetes version does not change, so checks of kubeadm's upgrade procedure are skipped"""
     drains_all: bool = False
     """the plan also drains nodes whose kubelet keeps its minor version"""
+    undrained: frozenset[str] = frozenset()
+    """names of the nodes that `--no-drain` applies to"""
     config_maps_before: Maybe[Mapping[str, Maybe[Settings]]] | None = None
     """kubeadm's ConfigMaps by name, as a rollback restores them from a backup; None while a plan is applied"""
     reconfigures: bool = False
@@ -213,7 +215,8 @@ class CheckContext:
 
     def drained(self, nodes: Sequence[NodeObject]) -> tuple[NodeObject, ...]:
         """The nodes that the plan's steps or its rollouts will drain, in that order."""
-        chosen = [node for node in nodes if node.name not in self.left_out and node.name not in self.machine_nodes]
+        spared = self.left_out | self.machine_nodes | self.undrained
+        chosen = [node for node in nodes if node.name not in spared]
         own = nodes_to_drain(chosen, None if self.drains_all else self.target) if self.drains else ()
         return (*own, *(node for node in nodes if node.name in self.replaced))
 

@@ -112,7 +112,7 @@ def _unconverted(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 @Check(
-    levels=(Level.INFO,),
+    levels=(Level.BLOCKER, Level.INFO),
     reads=("kubeadm_config", "kubelet_config_changed", "kubelet_config_uploaded", "machines", "nodes"),
     on_nodes=("kubelet_settings",),
     only_upgrades=True,
@@ -124,26 +124,31 @@ def node_capacity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     When a kubelet restarts, it admits its pods again and fails those that no longer fit (OutOfmemory, OutOfcpu,
     OutOfpods), regardless of their PodDisruptionBudgets. This can be caused by higher kubeReserved, systemReserved or
     eviction thresholds, a lower maxPods, or a different topology policy. A reconfiguration or a patch upgrade does not
-    normally drain nodes, so this check explains why the plan does.
+    normally drain nodes, so this check explains why the plan does. With `--no-drain`, it blocks instead.
     """
-    alike = defaultdict[tuple[str, ...] | Unknown, list[str]](list)
+    alike = defaultdict[tuple[tuple[str, ...] | Unknown, bool], list[str]](list)
     for node, settings in shrinking_nodes(facts, context).items():
-        alike[settings].append(node)
-    for settings, names in alike.items():
+        alike[settings, node in context.undrained].append(node)
+    for (settings, is_undrained), names in alike.items():
         why = (
             f"the kubelet's new settings are unknown and may not leave capacity for all pods: {settings.reason}"
             if isinstance(settings, Unknown)
             else f"a restarted kubelet fails pods that do not fit its new {', '.join(settings)}"
         )
-        yield finding_on(names, Level.INFO, f"drained before the kubelet restarts, because {why}")
+        if is_undrained:
+            fix = "plan without --no-drain, or revert these settings in kubelet-config; waive this if all pods fit"
+            yield finding_on(names, Level.BLOCKER, f"--no-drain leaves the pods running, but {why}", fix)
+        else:
+            yield finding_on(names, Level.INFO, f"drained before the kubelet restarts, because {why}")
 
 
 def shrinking_nodes(facts: Facts, context: CheckContext) -> Mapping[str, Maybe[tuple[str, ...]]]:
-    """The nodes that the plan drains because of new kubelet settings."""
+    """The nodes that need a drain because of new kubelet settings."""
     if context.reconfigures:
         return shrinking_in_reconfiguration(facts)
     versions = () if context.same_version else (*context.intermediate_versions, context.target)
-    return {node: settings for to in versions for node, settings in shrinking_in_upgrade(facts, to).items()}
+    by_hop = (shrinking_in_upgrade(facts, to, context.undrained) for to in versions)
+    return {node: settings for shrinking in by_hop for node, settings in shrinking.items()}
 
 
 _LAST_ID = 2**32 - 1

@@ -14,9 +14,14 @@ from kubectl_upgrade.model.versions import Version
 _NOT_PROBED = Unknown("not probed; plan --probe-workers all compares every worker")
 
 
-def shrinking_in_upgrade(facts: Facts, to: Version) -> dict[str, Maybe[tuple[str, ...]]]:
-    """Node → the settings for which an upgrade drains it, as far as the facts show them."""
-    patched = {node.name for node in facts.linux if node.kubelet != to and not needs_drain(node.kubelet, to)}
+def shrinking_in_upgrade(
+    facts: Facts, to: Version, undrained: frozenset[str] = frozenset()
+) -> dict[str, Maybe[tuple[str, ...]]]:
+    """Node → the settings for which an upgrade has to drain it, as far as the facts show them. `undrained`: the nodes
+    that a new minor version alone would not drain.
+    """
+    changing = (node for node in facts.linux if node.kubelet != to)
+    patched = {node.name for node in changing if node.name in undrained or not needs_drain(node.kubelet, to)}
     known = _known(facts)
     found: dict[str, Maybe[tuple[str, ...]]] = {**known, **_not_probed(facts)} if known else {}
     return {name: fields for name, fields in found.items() if name in patched}

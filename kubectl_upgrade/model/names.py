@@ -89,3 +89,5 @@ OFFICIAL_BINARIES_URL = "https://dl.k8s.io/release/v{version}/bin/linux/{arch}"
 OFFICIAL_CONTAINERD_URL = (
     "https://github.com/containerd/containerd/releases/download/v{version}/containerd-{version}-linux-{arch}.tar.gz"
 )
+# Not a check: a waiver with this name allows upgrading kubelets to a new minor version without draining their nodes.
+DRAIN = "drain"

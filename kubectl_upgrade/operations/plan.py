@@ -99,11 +99,15 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
     facts, context = await _with_drains_for_settings(world, facts, context)
     facts, context, options = await _with_surge(world, facts, context, options)
     check_results = run_checks(facts, context, options.waived)
+    why = [*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)]
+    if options.skips_drains and context.replaced:
+        replaced = several(len(context.replaced), "worker")
+        why.append(f"--no-drain does not apply to {replaced} managed by Machines, whose controller drains them")
     return CheckedUpgrade(
         facts=facts,
         target=choice.target,
         options=replace(options, via=intermediate_versions),
-        why=(*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)),
+        why=tuple(why),
         context=context,
         check_results=check_results,
         intermediate_error=intermediate_error if is_reachable(check_results) else None,
@@ -138,7 +142,7 @@ def _questions_for(options: Options) -> Iterator[str]:
 
 async def _with_drains_for_settings(world: World, facts: Facts, context: CheckContext) -> tuple[Facts, CheckContext]:
     """Include in the checks any drains that new kubelet settings require."""
-    if not shrinking_nodes(facts.without(context.left_out), context):
+    if shrinking_nodes(facts.without(context.left_out), context).keys() <= context.undrained:
         return facts, context
     return await ask_for_drains(world, facts), replace(context, drains=True, drains_all=True)
 

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.pool_overview import drain_timeouts, pool_rows, window_row
-from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop
+from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop, upgraded_undrained
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
@@ -46,6 +46,7 @@ def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
         "Window": window_row(plan),
         **pool_rows(plan),
         "Drains": _drains(plan),
+        "Not drained": _undrained(plan),
         "Surge": _surge(plan),
         "Rollback": _rollback(plan),
         "Waivers": _waivers(plan, today),
@@ -187,6 +188,13 @@ def _drains(plan: Plan) -> str:
         f"{'emptyDir data is deleted' if deletes_data else 'emptyDir volumes stop the run'}; "
         f"pods without a controller {'are deleted' if deletes_pods else 'stop the run'}"
     )
+
+
+def _undrained(plan: Plan) -> str:
+    names = upgraded_undrained(plan)
+    if not names:
+        return ""
+    return f"{some_of(names, 10)}: pods keep running while the kubelet is upgraded, which Kubernetes does not support"
 
 
 def _surge(plan: Plan) -> str:

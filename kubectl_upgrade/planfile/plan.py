@@ -20,6 +20,7 @@ from kubectl_upgrade.model.inventory import (
     ReviewedConfiguration,
     nodes_of,
 )
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.types import (
     Date,
@@ -63,9 +64,6 @@ REPAIR_KIND = "RepairPlan"
 PARALLEL = 20
 # in one hop
 MAX_STAGES = 200
-# Not a check: a waiver with this name allows upgrading kubelets to a new minor version without draining their nodes.
-DRAIN = "drain"
-DRAIN_WAIVER = f"{{check: {DRAIN}, reason: REASON, until: YYYY-MM-DD}}"
 
 Kind = TypeVar("Kind", bound=Step)
 
@@ -152,6 +150,20 @@ class Plan:
         )
 
     @property
+    def undrained(self) -> frozenset[str]:
+        """The nodes that the waiver of `--no-drain` covers."""
+        pools = {pool for waiver in self.waivers for pool in waiver.pools}
+        names = {node.name for pool in self.pools if pool.name in pools for node in pool.nodes}
+        if any(waiver.control_planes for waiver in self.waivers):
+            names |= {node.name for node in self.control_planes}
+        return frozenset(names)
+
+    @property
+    def waives_all_drains(self) -> bool:
+        """Does it have a waiver `drain` that names no nodes? The limits of `--no-drain` do not apply to that one."""
+        return any(waiver.check == DRAIN and not waiver.names_nodes for waiver in self.waivers)
+
+    @property
     def renews_certificates(self) -> bool:
         """Does this plan renew certificates without an upgrade?"""
         reconfigures = self.steps_of(ReconfigureNode)
@@ -222,10 +234,10 @@ class PreflightEntry:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Waiver:
-    """Accepts the findings of one check, with a reason and an expiry date."""
+class BaseWaiver:
+    """What the waivers of all kinds of plans have."""
 
-    check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN, TakePodBaseline.NAME))]
+    check: str
     kubeadm_errors: tuple[KubeadmError, ...] = ()
     """preflight errors of kubeadm that steps may ignore because of this waiver"""
     reason: Text
@@ -235,6 +247,21 @@ class Waiver:
     def is_expired(self, today: date) -> bool:
         """Has its last day passed?"""
         return self.until < today.isoformat()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Waiver(BaseWaiver):
+    """Accepts the findings of one check, with a reason and an expiry date."""
+
+    check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN, TakePodBaseline.NAME))]
+    control_planes: bool = False
+    """for `drain`: it covers the control plane nodes"""
+    pools: tuple[Slug, ...] = ()
+    """for `drain`: the pools that it covers. Without this and `controlPlanes`, it covers every node and every hop"""
+
+    @property
+    def names_nodes(self) -> bool:
+        return self.control_planes or bool(self.pools)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,6 +20,7 @@ from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.passes import PassInputs, complete_plan
 from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
+from kubectl_upgrade.planner.undrained import scoped_waivers, undrained_nodes
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 
@@ -45,6 +46,7 @@ class Basis:
 def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
     """Put a plan together from its parts. `way`: the versions at its start and its end."""
     facts, options, config = basis.facts, basis.options, basis.facts.kubeadm_config
+    waivers = scoped_waivers(options, basis.control_planes, basis.pools, way[1])
     plan = Plan(
         made_by=MADE_BY,
         cluster=PlanCluster(
@@ -69,7 +71,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         preflight=equal_ones_together(_preflight(basis.check_results)),
         waivers=tuple(
             replace(waiver, kubeadm_errors=errors_of(waiver.check, basis.check_results))
-            for waiver in sorted(options.waivers, key=lambda waiver: waiver.check)
+            for waiver in sorted(waivers, key=lambda waiver: waiver.check)
         ),
         availability=PROBE if options.availability_probe and hops else None,
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
@@ -122,6 +124,7 @@ def order_of(
         label_pools=options.label_pools,
         unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
         surge=bool(options.surged),
+        undrained=undrained_nodes(options, facts),
         one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
         kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
         trial=options.trial,

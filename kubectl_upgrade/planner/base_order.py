@@ -90,6 +90,8 @@ class BaseOrder:
     """drain every node of the hop, even if its kubelet keeps its minor version"""
     shrinking: frozenset[str] = frozenset()
     """nodes whose new kubelet settings may not leave capacity for all pods: their stages drain"""
+    undrained: frozenset[str] = frozenset()
+    """nodes whose kubelets are upgraded under running pods: all control planes or none, and whole pools"""
 
     @property
     def _is_rollback(self) -> bool:
@@ -97,10 +99,14 @@ class BaseOrder:
 
     def _drains(self, control_planes: tuple[ControlPlane, ...]) -> bool:
         new_minor = any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
-        return self.drains_all or new_minor or self._shrinks(control_planes)
+        return self.drains_all or (new_minor and not self.skips_drains(control_planes)) or self._shrinks(control_planes)
 
     def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
-        return any(node.name in self.shrinking for node in nodes)
+        return any(node.name in self.shrinking and node.name not in self.undrained for node in nodes)
+
+    def skips_drains(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
+        """Whether `--no-drain` applies to these nodes."""
+        return any(node.name in self.undrained for node in nodes)
 
     def _keep(
         self, nodes: tuple[str, ...], dropped_gates: Mapping[str, tuple[str, ...]] | None = None
@@ -191,7 +197,8 @@ class BaseOrder:
             InstallKubelet(version=self.to, back=self._is_rollback),
             WaitNode(version=self.to),
         )
-        if self.drains_all or needs_drain(pool.kubelet, self.to) or self._shrinks(pool.nodes):
+        new_minor = needs_drain(pool.kubelet, self.to)
+        if self.drains_all or (new_minor and not self.skips_drains(pool.nodes)) or self._shrinks(pool.nodes):
             replace = self._drained(replace, self.pool_options.on_drain_timeout)
         # everything that does not disrupt the node runs before its drain
         prepare: list[Step] = [InstallKubeadm(version=self.to, back=self._is_rollback)]

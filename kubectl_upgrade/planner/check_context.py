@@ -16,7 +16,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets, stages_of
+from kubectl_upgrade.planfile.targets import stage_targets, stages_of, upgraded_undrained
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
 from kubectl_upgrade.planner.dropped_gates import missed_gates
@@ -24,6 +24,7 @@ from kubectl_upgrade.planner.finished_control_planes import control_planes_are_d
 from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.make_plan import starting_version
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
+from kubectl_upgrade.planner.undrained import undrained_nodes
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
@@ -40,12 +41,14 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
     # with a waiver for an old etcd, the plan does not upgrade etcd first
     moves_etcd = upgrades and "etcd-minimum" not in options.waived
     left_out = left_out_of(facts, options.selection, rollback=rollback)
-    caps = _caps_of_options(options, facts, left_out)
+    undrained = undrained_nodes(options, facts)
+    caps = {node: cap for node, cap in _caps_of_options(options, facts, left_out).items() if node not in undrained}
     context = CheckContext(
         target,
         intermediate_versions=options.via if upgrades else (),
         drains=maintenance is not None or not options.renews,
         drains_all=maintenance is not None,
+        undrained=undrained,
         drain_cap_seconds=min(caps.values(), default=DRAIN_CAP_SECONDS),
         longer_drain_caps=_above_shortest(caps),
         surge=frozenset(options.surged),
@@ -80,6 +83,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         intermediate_versions=tuple(hop.to for hop in plan.hops[:-1]),
         drains=bool(drains),
         drains_all=plan.drains_all,
+        undrained=frozenset(upgraded_undrained(plan)) if plan.hops else plan.undrained,
         keeps_unmanaged=any(drain.unmanaged_pods != "delete" for drain in drains),
         waits_for_work=all(drain.unfinished_work != "evict" for drain in drains),
         keeps_majority=all(drain.keep_majority for drain in drains),

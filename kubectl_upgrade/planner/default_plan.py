@@ -77,6 +77,8 @@ def default_plan(plan: Plan) -> DefaultPlan:
 def _variants(plan: Plan) -> Iterator[str]:
     if plan.excluded_workers:
         yield f"workers are excluded: {some_of(plan.excluded_workers)}"
+    if plan.undrained:
+        yield "kubelets are upgraded under running pods (--no-drain)"
     if plan.downloads:
         yield "packages and images are uploaded from a directory (--downloads-dir)"
     for hop in plan.hops:
@@ -110,6 +112,7 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
         trial=_DEFAULTS.trial,
         nodes=node_count(plan),
         drains_all=drains_all,
+        undrained=plan.undrained,
     )
     return {field.name: getattr(order, field.name) for field in fields(order)}
 

@@ -80,14 +80,15 @@ def hops_of(  # noqa: PLR0913, PLR0917 - everything that the hops depend on
     """Plan the stages of every hop, for the versions that nodes have when the hop begins.
 
     Control planes and their kubelets are upgraded in every hop. Workers are upgraded as rarely as the version skew
-    policy and the kubelet's state files allow, because each upgrade requires a drain.
+    policy and the kubelet's state files allow, because each upgrade requires a drain. Those that are not drained
+    are upgraded in every hop, because only that is tested under running pods.
     """
     made = []
     for index, (before, to) in enumerate(pairwise((start, *way))):
         following = next(iter(way[index + 1 :]), None)
-        upgraded_pools = tuple(pool for pool in pools if _is_upgraded_in_hop(pool, to, following))
-        rolling, managed = _rolling(managed, to, following)
         own = order(before, to)
+        upgraded_pools = tuple(pool for pool in pools if _is_upgraded_in_hop(pool, own, following))
+        rolling, managed = _rolling(managed, to, following)
         working = pools if own.drains_all else upgraded_pools
         stages = own.stages(control_planes, working, rolling.deployments, rolling.topologies)
         made.append(Hop(from_=before, to=to, stages=stages))
@@ -99,10 +100,12 @@ def hops_of(  # noqa: PLR0913, PLR0917 - everything that the hops depend on
     return tuple(made)
 
 
-def _is_upgraded_in_hop(pool: Pool, to: Version, following: Version | None) -> bool:
+def _is_upgraded_in_hop(pool: Pool, order: Order, following: Version | None) -> bool:
     """Whether this hop upgrades the pool. The last hop also completes nodes that a stopped run left unfinished."""
     oldest = min(kubelets_of(pool))
-    if oldest < to:
+    if oldest < order.to:
+        if order.skips_drains(pool.nodes):
+            return True
         return not _may_skip_hop(oldest, following) or bool(following and missed_conversions(oldest, following))
     return following is None and pool.programs is not None
 

@@ -38,7 +38,9 @@ from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules.replacements import needed_replacements
 
 # If one of these checks blocks, the target is unreachable and the plan has no hops.
-_TARGET_CHECKS = frozenset({"known-minor", "upgrade-path", "versions-at-most-target", "containerd-offered"})
+_TARGET_CHECKS = frozenset(
+    {"known-minor", "upgrade-path", "versions-at-most-target", "containerd-offered", "undrained-hops"}
+)
 
 
 def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, ...], options: Options) -> Plan:

@@ -53,6 +53,7 @@ class PoolLimits:
     """What replaces the plan's options of the same names for one pool."""
 
     max_unavailable: str = MAX_UNAVAILABLE
+    drain: bool = True
     drain_seconds: int | None = None
     pool_options: PoolOptions = field(default_factory=PoolOptions)
 
@@ -99,6 +100,8 @@ class Options:
     waivers: tuple[Waiver, ...] = ()
     """without their kubeadmErrors, which the planner adds"""
     max_unavailable: str = MAX_UNAVAILABLE
+    drain: bool = True
+    """False: upgrade kubelets under running pods, which needs the waiver `drain`"""
     drain_seconds: int | None = None
     """a fixed timeout; None for the default, which pods can extend"""
     surge: bool = False
@@ -136,6 +139,11 @@ class Options:
     def renews(self) -> bool:
         """Does kubeadm regenerate files without an upgrade? No node is drained for that."""
         return self.reconfigure or self.renew_certificates
+
+    @property
+    def skips_drains(self) -> bool:
+        """Has the user turned drains off, for the whole plan or for a pool?"""
+        return not (self.drain and all(pool.limits.drain for pool in self.label_pools))
 
     @property
     def containerd(self) -> ContainerdRelease | None:

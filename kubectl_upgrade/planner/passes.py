@@ -35,7 +35,7 @@ class PassInputs:
 def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
     """Run all passes in order. Each sees the stages and steps that the earlier ones have added."""
     hops = plan.hops
-    hops = with_pod_test(hops, inputs.nodes, only_control_planes=inputs.only_control_planes)
+    hops = with_pod_test(hops, inputs.nodes, plan.undrained, only_control_planes=inputs.only_control_planes)
     hops = with_key_refresh(hops, inputs.key_line, inputs.nodes)
     hops = with_uploads(hops, inputs.downloads, inputs.nodes)
     hops = with_hooks(hops, inputs.hooks)

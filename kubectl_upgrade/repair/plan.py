@@ -9,7 +9,7 @@ from uuid import UUID
 
 from kubectl_upgrade.model.types import VERSION, Address, NodeName, OneOf, Pattern, Range, Sha256, Size, Slug, Text
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.plan import API_VERSION, REPAIR_KIND, PreflightEntry, Waiver
+from kubectl_upgrade.planfile.plan import API_VERSION, REPAIR_KIND, BaseWaiver, PreflightEntry
 from kubectl_upgrade.world import Machine
 
 # the only check of a repair that can be waived
@@ -62,7 +62,7 @@ def state_key(ca_hash: str) -> str:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class GoneWaiver(Waiver):
+class GoneWaiver(BaseWaiver):
     """States that the excluded control planes are switched off, and will be wiped before they start again."""
 
     check: Annotated[str, OneOf((GONE,))]

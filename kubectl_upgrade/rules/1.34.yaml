@@ -16,6 +16,9 @@ etcd:
   # No singleMember: 3.5 lists the members of its v2 store, and 3.6 those of its database, where removed members may remain. An
   # etcd that lists one member can have them too, until 3.5.26 or later has started once and deleted them.
 
+undrained:
+  tested: true
+
 images:
 - first: 1.34.0
   last: 1.34.1

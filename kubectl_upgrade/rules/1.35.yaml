@@ -5,6 +5,9 @@ minor: "1.35"
 cgroupV1: refused
 endOfLife: {date: "2027-02-28", source: "https://kubernetes.io/releases/1.35/"}
 
+undrained:
+  tested: true
+
 images:
 - first: 1.35.0
   last: 1.35.12

@@ -3,6 +3,9 @@ minor: "1.36"
 cgroupV1: refused
 endOfLife: {date: "2027-06-28", source: "https://kubernetes.io/releases/1.36/"}
 
+undrained:
+  tested: true
+
 images:
 - first: 1.36.0
   last: 1.36.8

@@ -19,6 +19,9 @@ etcd:
     why: an older etcd 3.6 may fail to record its storage version, and 3.7 would then take its data for that of 3.5
     source: https://github.com/etcd-io/etcd/pull/20496
 
+undrained:
+  tested: true
+
 images:
 - first: 1.37.0
   last: 1.37.3

@@ -4,6 +4,9 @@ minor: "1.38"
 cgroupV1: refused
 endOfLife: {date: "2028-02-28", source: "https://kubernetes.io/releases/1.38/"}
 
+undrained:
+  tested: true
+
 images:
 - first: 1.38.0
   last: 1.38.0

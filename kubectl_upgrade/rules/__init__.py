@@ -83,6 +83,12 @@ def missed_conversions(kubelet: Version, target: Version) -> tuple[KubeletConver
     return tuple(conversion for conversion in found if _order(conversion.required_by) <= (target.major, target.minor))
 
 
+def may_skip_drain(kubelet: Version, to: Version) -> bool:
+    """Whether `--no-drain` allows this change of a kubelet: within a minor, or a tested upgrade to the next one."""
+    rules = rules_for(to)
+    return kubelet.line == to.line or (to.minors_above(kubelet) == 1 and rules is not None and rules.undrained.tested)
+
+
 def notes_between(current: Version, target: Version) -> tuple[Note, ...]:
     """The notes that apply to an upgrade, without duplicates: several minor versions may get the same change."""
     minors = filter(None, (rules_for(current), *rules_between(current, target)))

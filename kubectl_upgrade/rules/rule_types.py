@@ -265,6 +265,14 @@ class KubeletConversion:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class UndrainedRules:
+    """What happens to running pods when a kubelet of this minor takes them over."""
+
+    tested: bool = False
+    """they have survived an upgrade from the previous minor on a real cluster, so `--no-drain` allows that hop"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ContainerdLine:
     """A minor of containerd."""
 
@@ -358,6 +366,7 @@ class Rules:
     deprecated_proxy_modes: Some[DeprecatedProxyMode] = ()
     next_proxy_default: NextProxyDefault | None = None
     kubelet_conversions: Some[KubeletConversion] = ()
+    undrained: UndrainedRules = field(default_factory=UndrainedRules)
     removed_flags: Some[RemovedFlag] = ()
     replaced_flags: Some[ReplacedFlag] = ()
     removed_gates: Some[RemovedGate] = ()

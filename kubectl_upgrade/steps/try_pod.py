@@ -1,4 +1,4 @@
-"""Steps that run a test pod on a worker before it is uncordoned."""
+"""Steps that run a test pod on a node before it returns to service."""
 
 from __future__ import annotations
 
@@ -31,7 +31,6 @@ TEST_POD = api("{create,delete}", "pods", "*/upgrade-cp-try-pod-*")
 class TakePodBaseline(Step):
     """Before anything changes, run the test pod of try-pod on each worker, and record on the node which parts of the
     test pass. A part that already fails, for example because of a NetworkPolicy, is reported now and skipped later.
-    Control planes record nothing.
     """
 
     required: bool = False
@@ -39,15 +38,19 @@ class TakePodBaseline(Step):
     has a pod network. Control planes among those nodes run the pod if it has worked on no worker. Without this field,
     in a rollback, or with `--waive 'take-pod-baseline=REASON@until=YYYY-MM-DD'`, the run only warns
     """
+    control_planes: bool = False
+    """also record a baseline on control planes"""
 
     def effects(self, site: Site) -> Effects:
-        if not site.is_control_plane:
+        if self.control_planes or not site.is_control_plane:
             yield TEST_POD
         elif self.required:
             yield from only("if no worker starts the test pod", TEST_POD)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
-        return Action(self.NAME, (), _SPARE_SECONDS) if isinstance(target, Worker) else None
+        if not (self.control_planes or isinstance(target, Worker)):
+            return None
+        return Action(self.NAME, (), _SPARE_SECONDS)
 
 
 @step(
@@ -77,12 +80,14 @@ class TryPod(Step):
     """
     final: bool = False
     """the plan is rejected if a later step of the hop changes the worker's software"""
+    control_planes: bool = False
+    """also test control planes"""
 
     def effects(self, site: Site) -> Effects:
-        return () if site.is_control_plane else (TEST_POD,)
+        return () if site.is_control_plane and not self.control_planes else (TEST_POD,)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action | None:
-        if not isinstance(target, Worker):
+        if not (self.control_planes or isinstance(target, Worker)):
             return None
         return Action(self.NAME, (str(self.timeout_seconds),), self.timeout_seconds + _SPARE_SECONDS)
 

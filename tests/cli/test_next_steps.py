@@ -13,7 +13,7 @@ import pytest
 from kubectl_upgrade.cli.commands.rollback import earlier_waivers
 from kubectl_upgrade.cli.flags.planning import waivers_of
 from kubectl_upgrade.cli.plan_file import load_plan
-from kubectl_upgrade.planfile.plan import DRAIN_WAIVER, digest
+from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world.state import DirectoryState, default_root
 from tests.cli.program import run_program
 
@@ -37,8 +37,8 @@ def test_abort_accepts_yes():
 def test_the_waiver_for_drains_is_explained_wherever_it_is_typed():
     explained, planned = run_program("explain", "drain"), run_program("plan", "--waive", "drain=x@until=2999-01-30")
     assert (explained.returncode, planned.returncode) == (0, 2)
-    assert DRAIN_WAIVER in " ".join(explained.stdout.split())
-    assert DRAIN_WAIVER in planned.stderr
+    assert "--no-drain" in explained.stdout
+    assert "--no-drain" in planned.stderr
 
 
 def test_report_without_a_run_names_the_flag_of_rehearse():

@@ -14,6 +14,7 @@ from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.external_etcd import with_external_etcd
 from tests.support.machine_deployments import cluster, pool
+from tests.support.no_drain import NO_DRAIN, waiving
 from tests.support.operator import Operator
 from tests.support.renewal import with_kubelet_setting, with_new_settings
 from tests.support.surge import add_deployment
@@ -25,6 +26,8 @@ KINDS = {
     "patch": (PATCH, Options()),
     "two hops": (TWO_HOPS, Options()),
     "by kubeadm": (NEXT, Options(one_restart=False)),
+    "no drain": (NEXT, NO_DRAIN),
+    "no drain in two hops": (TWO_HOPS, NO_DRAIN),
     "surge": (NEXT, Options(surge=True)),
     "upgrade with maintenance": (PATCH, Options(maintenance=REBOOT)),
     "maintenance": ("", Options(same_version=True, maintenance=REBOOT)),
@@ -118,7 +121,10 @@ async def test_apply_finds_nothing_that_plan_did_not(make, kind):
     model = await make()
     if kind == "reconfiguration" and make is not shrinking_kubelets:
         with_new_settings(model)
-    await plan_and_compare(model, *KINDS[kind])
+    to, options = KINDS[kind]
+    if options is NO_DRAIN and make is shrinking_kubelets:
+        options = waiving("node-capacity")
+    await plan_and_compare(model, to, options)
 
 
 @pytest.mark.parametrize(("to", "options"), [(FROM, Options()), KINDS["reconfiguration"]], ids=["upgrade", "settings"])

@@ -40,6 +40,7 @@ SAME = {
     "window: Sat,Sun 00:00-24:00 UTC": "--window 'Sat,Sun 00:00-24:00 UTC'",
     "window: Mon-Thu 22:00-04:00 UTC": "--window 'Mon-Thu 22:00-04:00 UTC'",
     "select: [tier=web]\nexclude: [w1]": "--select tier=web --exclude w1",
+    "drain: false\n" + WAIVER.replace("cgroup-v1", "drain"): "--no-drain --waive drain=soon@until=2999-01-31",
     "surge: true": "--surge",
     "restartOnce: false\nkubeletViaEndpoint: false": "--no-restart-once --no-kubelet-via-endpoint",
     "trial: false": "--no-trial",

@@ -14,6 +14,7 @@ from kubectl_upgrade.cli.completion import explain_topics
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_after, wrap_text
 from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.names import DRAIN
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks.base import Check
@@ -41,7 +42,6 @@ def explain(
     It also describes the warnings of a review, and the fields of plans and policies. Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
-    from kubectl_upgrade.planfile.plan import DRAIN
     from kubectl_upgrade.planner.stages import STAGES
     from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
     from kubectl_upgrade.steps import STEPS
@@ -143,12 +143,15 @@ def _repair_step(name: str, title: str) -> Iterator[str]:
 
 
 def _drain_waiver() -> Iterator[str]:
-    from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
-
-    why = """Kubernetes does not support upgrading a kubelet to another minor version while it runs your pods, so a plan
-    that does so is rejected. For what a drain does, see the step drain-node."""
+    why = """Kubernetes does not support upgrading a kubelet to another minor version while it runs your pods: the new
+    one may restart or reject them. For what a drain does, see the step drain-node."""
     yield from _head(DRAIN, "rule for plans", "A kubelet changes its minor version only on a drained node.", why)
-    yield from _pair("waive", f"add {DRAIN_WAIVER} to the waivers in the plan file")
+    yield from _pair("waive", "plan --no-drain --waive-until YYYY-MM-DD, or `drain: false` in a policy or in its pools")
+    yield from _pair(
+        "limits",
+        "see the checks undrained-hops, undrained-pods and pod-readmission. Reboots, operating system updates, "
+        "containerd upgrades and rollbacks always drain",
+    )
 
 
 def _read(check: Check) -> str:

@@ -17,7 +17,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection, with_connectio
 from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks, warn_about_misnamed_hooks
-from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of
+from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of, with_drain_waiver
 from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.open_runs import check_open_run
 from kubectl_upgrade.cli.plan_file import load_plan, output_file
@@ -89,7 +89,7 @@ def rollback(
         )
     options = Options(
         selection=workers.selection(),
-        waivers=waivers_of(waive, waive_until, force=force),
+        waivers=waivers_of(with_drain_waiver(waive, no_drain=False), waive_until, force=force),
         max_unavailable=workers.share(),
         drain_seconds=workers.drain_timeout,
         surge=surge,

@@ -28,6 +28,7 @@ from kubectl_upgrade.cli.flags.planning import (
     WaiveUntil,
     requested_version,
     waivers_of,
+    with_drain_waiver,
 )
 from kubectl_upgrade.cli.flags.workers import WorkerFlags
 from kubectl_upgrade.model.errors import UsageError
@@ -143,6 +144,14 @@ class PlanFlags(WorkerFlags):
     os_updates: OsUpdatesFlag = None
     reboot: RebootFlag = None
     containerd: ContainerdFlag = None
+    no_drain: Annotated[
+        bool,
+        typer.Option(
+            "--no-drain",
+            help="Upgrade kubelets under running pods, which Kubernetes does not support. Needs --waive-until DATE.",
+            rich_help_panel=topics.DRAINS,
+        ),
+    ] = False
     surge: Surge = False
     no_hooks: NoHooks = False
     probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO
@@ -161,9 +170,11 @@ class PlanFlags(WorkerFlags):
             )
         # a setting that asks for updates does not count here: they would drain every node
         only_renews = renews and os_updates is None and reboot is None
+        no_drain = self.no_drain or not all(pool.limits.drain for pool in pools)
         options = Options(
-            waivers=waivers_of(self.waive, self.waive_until, force=self.force),
+            waivers=waivers_of(with_drain_waiver(self.waive, no_drain=no_drain), self.waive_until, force=self.force),
             max_unavailable=self.share(),
+            drain=not self.no_drain,
             drain_seconds=self.drain_timeout,
             surge=self.surge,
             pool_options=self.pool_options(),
@@ -184,6 +195,12 @@ class PlanFlags(WorkerFlags):
         options = with_containerd(options, self.containerd, reboot, version=target)
         if options.same_version and (self.via or self.two_step):
             raise UsageError("--via and --two-step need a target version", fix="add --to VERSION")
+        if no_drain and options.maintenance:
+            raise UsageError(
+                "--no-drain cannot be combined with --os-updates, --reboot or --containerd, which drain every node",
+                fix="maintain the nodes with a separate plan; --os-updates none overrides the setting `osUpdates`, and "
+                "--no-drain=false overrides a policy",
+            )
         return options
 
 

@@ -38,7 +38,8 @@ def warn_about_misnamed_hooks(flag: Path | None) -> None:
 def print_hooks(plan: Plan, hooks: Mapping[str, str] | None) -> None:
     """Print which hooks a new plan runs, or that it runs none of the existing ones."""
     if plan.hooks:
-        notify(f"this plan runs your hooks: {', '.join(plan.hooks)}")
+        where = "; those around a drain do not run on nodes that are not drained" if plan.undrained else ""
+        notify(f"this plan runs your hooks: {', '.join(plan.hooks)}{where}")
     elif hooks and plan.hops:
         notify("your hooks do not run: this plan has none of the drains or hops that they are for")
 

@@ -12,6 +12,7 @@ import typer
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.completion import targets, waivable_checks
 from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.text import visible
 
 if TYPE_CHECKING:
@@ -83,7 +84,7 @@ WaiveUntil: TypeAlias = Annotated[
     typer.Option(
         "--waive-until",
         metavar="DATE",
-        help="Expiry date of --force and of each --waive that has none, such as 2027-01-31.",
+        help="Expiry date of --no-drain, --force and each --waive that has none, such as 2027-01-31.",
         show_default=False,
         rich_help_panel=topics.RARE,
         hidden=True,
@@ -132,18 +133,25 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool, only: str = 
     return tuple(Waiver(check=name, reason=reason, until=days[name]) for name, reason in reasons.items())
 
 
+def with_drain_waiver(words: list[str] | None, *, no_drain: bool) -> list[str]:
+    """The values of --waive, after the one that --no-drain implies. Raises UsageError for that waiver alone."""
+    words = words or []
+    if no_drain:
+        return [f"{DRAIN}=planned with --no-drain", *words]
+    if any(word.partition("=")[0] == DRAIN for word in words):
+        raise UsageError(
+            f"the waiver {DRAIN} has no effect unless drains are turned off",
+            fix="remove it, or add --no-drain to `plan` (`drain: false` in a policy); a rollback always drains",
+        )
+    return words
+
+
 def _require_waivable(name: str) -> None:
     from kubectl_upgrade.checks import CHECKS
-    from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
     from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
-    if name == TakePodBaseline.NAME:
+    if name in {TakePodBaseline.NAME, DRAIN}:
         return
-    if name == DRAIN:
-        raise UsageError(
-            f"--waive {DRAIN} would have no effect, because `plan` always drains a node for a minor upgrade",
-            fix=f"remove the drain steps from the plan file, and add {DRAIN_WAIVER} to its waivers",
-        )
     check = CHECKS.get(name)
     if check is None or check.mandatory:
         names = [key for key, known in CHECKS.items() if known.waivable]

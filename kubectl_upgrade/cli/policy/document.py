@@ -56,6 +56,8 @@ class Limits:
     """how long to wait after the canaries; 0 for not at all"""
     pause_after_canary: bool | None = None
     """stop after the canaries; the next `apply` continues"""
+    drain: bool | None = None
+    """false: upgrade kubelets under running pods, which Kubernetes does not support; needs the waiver `drain`"""
     drain_timeout: Duration | None = None
     """fixed time limit for the drain of one node"""
     on_drain_timeout: Literal["stop", "skip-node"] | None = None

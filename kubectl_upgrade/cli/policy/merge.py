@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
@@ -15,8 +16,9 @@ from kubectl_upgrade.cli.policy.read import PolicySource
 from kubectl_upgrade.cli.policy.rules import DURATIONS, seconds_of
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.documents.codec import camel
-from kubectl_upgrade.documents.problem import Problem
+from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planner.options import LabelPool, PoolLimits
 
@@ -62,12 +64,12 @@ class Merge:
         pools = self.source.policy.pools
         for name in sorted(self._overridden):
             if names := [pool.name for pool in pools if name in flag_values(pool)]:
-                notify(f"note: {_flag(name)} also overrides {camel(name)} of these pools: {some_of(names)}")
+                notify(f"note: {_flag(name)} also overrides {_key(name)} of these pools: {some_of(names)}")
         return tuple(self._label_pool(pool, index) for index, pool in enumerate(pools))
 
     def origins(self) -> dict[str, str]:
         """Flag → where the top of the file sets it, for messages."""
-        keys = {_flag(name): camel(name.removeprefix("no_")) for name in self._own(self.source.policy)}
+        keys = {_flag(name): _key(name) for name in self._own(self.source.policy)}
         return {flag: f"{self.source.at(key)}: `{key}` sets {flag}" for flag, key in keys.items()}
 
     @property
@@ -97,7 +99,10 @@ class Merge:
             selector=pool.selector or "",
             optional=pool.optional,
             limits=PoolLimits(
-                max_unavailable=flags.share(), drain_seconds=flags.drain_timeout, pool_options=flags.pool_options()
+                max_unavailable=flags.share(),
+                drain=not flags.no_drain,
+                drain_seconds=flags.drain_timeout,
+                pool_options=flags.pool_options(),
             ),
             source=self.source.at("pools", index),
         )
@@ -106,7 +111,9 @@ class Merge:
         """The file's waivers as values of --waive, except those that the command line replaces."""
         given = self.given
         replaced = {waiver.check for waiver in waivers_of(given.waive, given.waive_until, force=given.force)}
-        words, problems = [], []
+        if "no_drain" in self.typed and not given.no_drain:
+            replaced.add(DRAIN)
+        words, problems = [], list(self._undated_drains(replaced))
         for index, waiver in enumerate(self.source.policy.waivers):
             if waiver.check in replaced:
                 continue
@@ -119,10 +126,25 @@ class Merge:
         self.source.refuse(problems)
         return words
 
+    def _undated_drains(self, replaced: Collection[str]) -> Iterator[Problem]:
+        """Each `drain: false` for which neither the file nor the command line has the waiver's date."""
+        policy = self.source.policy
+        if self.given.waive_until or DRAIN in {*replaced, *(waiver.check for waiver in policy.waivers)}:
+            return
+        sections: dict[Where, Limits] = {("pools", index): pool for index, pool in enumerate(policy.pools)}
+        for where, limits in {(): policy, **sections}.items():
+            if limits.drain is False:
+                fix = f"add {{check: {DRAIN}, reason: REASON, until: YYYY-MM-DD}} to `waivers`"
+                yield Problem((*where, "drain"), "turning drains off needs a waiver", fix)
+
 
 def _without_idle_soak(flags: PlanFlags) -> PlanFlags:
     """A soak or pause that is meant for other pools, or whose canary was overridden, is no mistake."""
     return flags if flags.canary else replace(flags, soak=None, pause_after_canary=False)
+
+
+def _key(name: str) -> str:
+    return camel(name.removeprefix("no_"))
 
 
 def _flag(name: str) -> str:

@@ -12,7 +12,7 @@ from kubectl_upgrade.documents.problem import Where
 from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.model.wait_limit import DRAIN_SECONDS
 from kubectl_upgrade.model.window import DAY_SECONDS, SECONDS_BESIDE_DRAIN
-from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.options import Options, PoolLimits
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 
 
@@ -36,8 +36,9 @@ def missing_units(source: PolicySource) -> Iterator[PlanWarning]:
 def short_window(source: PolicySource, options: Options) -> Iterator[PlanWarning]:
     """A window in which no drain fits. Only `check` and `plan` know whether nodes are drained, and how many."""
     window = options.pool_options.window
-    timeouts = (options.drain_seconds, *(pool.limits.drain_seconds for pool in options.label_pools))
-    needed = SECONDS_BESIDE_DRAIN + max(timeout or DRAIN_SECONDS for timeout in timeouts)
+    sections: tuple[Options | PoolLimits, ...] = (options, *(pool.limits for pool in options.label_pools))
+    timeouts = (limits.drain_seconds or DRAIN_SECONDS for limits in sections if limits.drain)
+    needed = SECONDS_BESIDE_DRAIN + max(timeouts, default=0)
     if window is not None and window.seconds < needed:
         yield PlanWarning(
             "short-window",

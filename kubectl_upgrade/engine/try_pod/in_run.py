@@ -47,8 +47,8 @@ class _Outcomes:
 
 
 def skips_pod_baseline(call: StepCall[TakePodBaseline]) -> bool:
-    """Only workers record a baseline."""
-    return not isinstance(call.target, Worker)
+    """Control planes record a baseline only if the plan tests them."""
+    return not (call.step.control_planes or isinstance(call.target, Worker))
 
 
 def skips_pod_test(call: StepCall[TryPod]) -> bool:
@@ -57,7 +57,7 @@ def skips_pod_test(call: StepCall[TryPod]) -> bool:
     A worker with an earlier attempt has to pass the test, regardless of the results on other workers.
     """
     if not isinstance(call.target, Worker):
-        return True
+        return not call.step.control_planes
     if call.step.every_worker or call.past.attempt(call.planned) is not None:
         return False
     outcomes = _outcomes_in_pool(call)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
-from kubectl_upgrade.planfile.plan import DRAIN, DRAIN_WAIVER
+from kubectl_upgrade.rules import may_skip_drain
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.containerd import InstallContainerd
@@ -94,25 +95,33 @@ def nodes_are_marked(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def kubelets_change_on_drained_nodes(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """A node must be drained before its kubelet changes its minor version (kubernetes.io, kubeadm-upgrade)."""
-    if any(waiver.check == DRAIN for waiver in resolved.plan.waivers):
+    """A node must be drained before its kubelet changes its minor version (kubernetes.io, kubeadm-upgrade), unless the
+    waiver `drain` covers the node and that change is tested.
+    """
+    if resolved.plan.waives_all_drains:
         return
+    waived = resolved.plan.undrained
     for hop in resolved.hops:
-        kubelets = dict(hop.kubelets)
+        kubelets, to = dict(hop.kubelets), hop.hop.to
         for stage in hop.stages:
-            lines = {kubelets[target.name].line for target in stage.targets if target.name in kubelets}
-            if lines <= {hop.hop.to.line}:
+            before = {(kubelets[node.name], node.name in waived) for node in stage.targets if node.name in kubelets}
+            refused = [
+                (kubelet, is_waived)
+                for kubelet, is_waived in before
+                if kubelet.line != to.line and not (is_waived and may_skip_drain(kubelet, to))
+            ]
+            if not refused:
                 continue
+            kubelet, is_waived = min(refused)
+            fix = f"add drain-node before it, or plan again with --no-drain, which writes the waiver {DRAIN} for it"
+            if is_waived:
+                fix = f"add drain-node before it: the waiver {DRAIN} covers only upgrades that are tested without one"
             if stage.stage.has(changes_kubelet):
-                kubelets |= {target.name: hop.hop.to for target in stage.targets}
+                kubelets |= {target.name: to for target in stage.targets}
             for index, step in stage.steps_that(changes_kubelet):
                 if not _within(stage, index, DrainNode) and not _runs_already(stage, index):
-                    line = min(lines - {hop.hop.to.line})
-                    message = (
-                        f"{step.NAME} changes a kubelet from {line} to {hop.hop.to.line} on a node that is not drained"
-                    )
-                    fix = f"add drain-node before it, or add {DRAIN_WAIVER} to the plan's waivers"
-                    yield Problem(stage.at(index), message, fix)
+                    change = f"changes a kubelet from {kubelet.line} to {to.line}"
+                    yield Problem(stage.at(index), f"{step.NAME} {change} on a node that is not drained", fix)
 
 
 def _runs_already(stage: ResolvedStage, index: int) -> bool:

@@ -7,6 +7,7 @@ from datetime import date
 
 from kubectl_upgrade.checks import CHECKS, RETIRED
 from kubectl_upgrade.documents.problem import Problem, Where
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.steps.base import Step
@@ -33,6 +34,9 @@ def _check(waiver: Waiver, where: Where) -> Iterator[Problem]:
     check = CHECKS.get(waiver.check)
     if check is not None and check.mandatory:
         yield Problem((*where, "check"), f"{waiver.check} cannot be waived", "fix what the check reports")
+    if waiver.names_nodes and waiver.check != DRAIN:
+        message = f"a waiver of {waiver.check} cannot be limited to some nodes"
+        yield Problem((*where, "check"), message, "remove pools and controlPlanes")
     allowed = check.kubeadm_errors if check is not None else RETIRED.get(waiver.check, ())
     for place, error in enumerate(waiver.kubeadm_errors):
         if error not in allowed:

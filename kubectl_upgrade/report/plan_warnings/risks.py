@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date
 
+from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.overview import without_backup
-from kubectl_upgrade.planfile.plan import DRAIN, Plan, PoolTargets
-from kubectl_upgrade.planfile.targets import left_behind, stages_of
+from kubectl_upgrade.planfile.plan import Plan, PoolTargets
+from kubectl_upgrade.planfile.targets import left_behind, stages_of, upgraded_undrained
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
@@ -29,7 +30,10 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
         yield PlanWarning("nodes-left-behind", f"Some nodes do not reach {plan.cluster.to}", some_of(behind, 10))
     if any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode)):
         yield PlanWarning("unmanaged-pods", "Drains delete pods that have no controller, and nothing recreates them")
-    if any(waiver.check == DRAIN for waiver in plan.waivers):
+    if undrained := upgraded_undrained(plan):
+        text = "Kubelets change their minor version on nodes that are not drained, which Kubernetes does not support"
+        yield PlanWarning("waiver", text, some_of(undrained, 10), DRAIN)
+    elif plan.waives_all_drains:
         text = "Kubelets may change their minor version on nodes that were not drained"
         yield PlanWarning("waiver", text, subject=DRAIN)
     yield from _pool_limits(plan)
