@@ -14,8 +14,8 @@ from tests.e2e.support.applications import SERVICES
 from tests.e2e.support.containerd import CONFIG, assert_all_run, cluster, plan
 from tests.e2e.support.figures import figure
 from tests.e2e.support.operator import Operator
-from tests.lab import add_ons, like_ubuntu, network, registry, rootfs, service_probe
-from tests.lab.add_ons.images import busybox
+from tests.lab import add_ons, network, service_probe
+from tests.lab.add_ons.images import push_busybox
 from tests.lab.containerd_releases import NEW, OLD
 from tests.lab.lab import NODES
 from tests.lab.until import until
@@ -33,9 +33,9 @@ SCENARIO = {
 
 def deploy_web(lab):
     """Start the workload `web` of the layout typical, and return its Service's address."""
-    registry.push(busybox(lab.cache, like_ubuntu.root_file_system(lab.cache, rootfs.build(lab.cache, 12))))
+    image = push_busybox(lab.cache)
     text = Path(add_ons.__file__).with_name("workloads.yaml").read_text()
-    objects = YAML(typ="safe").load_all(text.replace("busybox:", "registry.k8s.io/library/busybox:"))
+    objects = YAML(typ="safe").load_all(text.replace("busybox:lab", image))
     for path, body in zip((DEPLOYMENTS, BUDGETS, SERVICES), objects, strict=False):
         lab.api.must("POST", path, body)
     until("web", 180, lambda: away(lab.api.get(f"{DEPLOYMENTS}/web")))

@@ -22,6 +22,7 @@ from tests.e2e.support.figures import PRINTED
 from tests.e2e.support.least_rights import administrator_grants
 from tests.e2e.support.operator import WAIVER
 from tests.forecast.objects import HOSTNAME, PDBS, PODS, one_per_node
+from tests.lab import volumes
 from tests.lab.api import MERGE
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
@@ -88,23 +89,10 @@ def allowed(lab: Lab, pdb: str) -> int:
     return lab.api.get(f"{PDBS}/{pdb}")["status"]["disruptionsAllowed"]
 
 
-def local_volume(lab: Lab, node: str) -> list[dict[str, Any]]:
-    """Claim a directory of this node; returns the pod's `volumes`."""
-    lab.run(node, "mkdir -p /srv/local")
-    shared = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
-    term = {"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": [node]}]}
-    volume = {"capacity": {"storage": "1Gi"}, "local": {"path": "/srv/local"}, **shared}
-    volume["nodeAffinity"] = {"required": {"nodeSelectorTerms": [term]}}
-    lab.api.must("POST", "/api/v1/persistentvolumes", {"metadata": {"name": "local"}, "spec": volume})
-    claim = {"metadata": {"name": "local"}, "spec": {"resources": {"requests": {"storage": "1Gi"}}, **shared}}
-    lab.api.must("POST", "/api/v1/namespaces/default/persistentvolumeclaims", claim)
-    return [{"name": "data", "persistentVolumeClaim": {"claimName": "local"}}]
-
-
 def deploy_constrained_workloads(lab: Lab) -> None:
     deploy(lab, "pinned", 1, nodeSelector={HOSTNAME: "w2"}, schedulerName="second-profile")
     deploy(lab, "apart", 3, pdb=True, affinity=one_per_node("apart"))
-    deploy(lab, "local", 1, volumes=local_volume(lab, "w3"))
+    deploy(lab, "local", 1, volumes=[volumes.local(lab, "local", "w3")])
     for node in ("w2", "w3"):
         lab.api.must("PATCH", f"/api/v1/nodes/{node}", {"metadata": {"labels": {"pool": "full"}}}, MERGE)
     kib = int(lab.api.get("/api/v1/nodes/w2")["status"]["allocatable"]["memory"].removesuffix("Ki"))

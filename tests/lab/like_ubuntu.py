@@ -50,9 +50,12 @@ def containerd(cache: Cache, module: Path = CONTAINERD_MODULE, import_path: str 
 
 def root_file_system(cache: Cache, debian: Path) -> Path:
     """A copy of a root file system with systemd-resolved, and with containerd 2 in place of Debian's binaries."""
-    return with_containerd(
-        cache, "rootfs-like-ubuntu", rootfs.extend(cache, debian, PACKAGES, FINISH), containerd(cache)
-    )
+    return with_containerd(cache, "rootfs-like-ubuntu", with_packages(cache, debian), containerd(cache))
+
+
+def with_packages(cache: Cache, debian: Path) -> Path:
+    """A copy of a root file system with systemd-resolved and busybox."""
+    return rootfs.extend(cache, debian, PACKAGES, FINISH)
 
 
 def with_containerd(cache: Cache, name: str, root: Path, binaries: Path) -> Path:

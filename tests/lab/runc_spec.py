@@ -8,7 +8,10 @@ BOOT_ID = "/var/lib/lab/boot-id"
 LOOPS = "mknod /dev/loop-control c 10 237; for n in $(seq 0 31); do mknod /dev/loop$n b 7 $n; done"
 # systemd 256 and later refuse cgroup v1 without this argument
 SYSTEMD = "/lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1 systemd.unified_cgroup_hierarchy=0"
-BOOT = f"{LOOPS}; mount --bind {BOOT_ID} /proc/sys/kernel/random/boot_id && exec {SYSTEMD}"
+# systemd shares all mounts, except in a container. The kubelet would then stack a shared mount on its directory, but
+# containerd may look at the lower one, and refuse to start a CSI driver.
+SHARE = "mount --make-shared /var/lib/kubelet"
+BOOT = f"{LOOPS}; {SHARE}; mount --bind {BOOT_ID} /proc/sys/kernel/random/boot_id && exec {SYSTEMD}"
 # All capabilities except CAP_SYS_RESOURCE, which this machine may not have itself.
 CAPABILITIES = [
     "CAP_AUDIT_CONTROL",

@@ -13,8 +13,8 @@ from ipaddress import IPv4Address
 import yaml
 
 from tests.e2e.support.applications import SERVICES
-from tests.lab import like_ubuntu, network, registry, rootfs, service_probe, virtual_machine
-from tests.lab.add_ons.images import TAG, busybox
+from tests.lab import network, service_probe, virtual_machine
+from tests.lab.add_ons.images import push_busybox
 from tests.lab.api import MERGE
 from tests.lab.layouts.base import SYSTEM
 from tests.lab.until import until
@@ -89,12 +89,10 @@ def running_kube_proxy(lab):
 
 def create_backend(lab):
     """A web server on cp1. It belongs to a DaemonSet, so no drain evicts it, and it does not use the emulated CPU."""
-    registry.push(busybox(lab.cache, like_ubuntu.root_file_system(lab.cache, rootfs.build(lab.cache, 12))))
+    image = push_busybox(lab.cache)
     script = "mkdir /www; echo ok >/www/index.html; httpd -h /www; trap exit TERM; sleep 1d & wait"
     pod = {
-        "containers": [
-            {"name": "app", "image": f"registry.k8s.io/library/busybox:{TAG}", "args": ["sh", "-c", script]}
-        ],
+        "containers": [{"name": "app", "image": image, "args": ["sh", "-c", script]}],
         "nodeSelector": {"kubernetes.io/hostname": "cp1"},
         "tolerations": [{"operator": "Exists"}],
     }

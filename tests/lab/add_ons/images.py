@@ -4,7 +4,7 @@ import json
 import tempfile
 from pathlib import Path
 
-from tests.lab import images, minors
+from tests.lab import images, like_ubuntu, minors, registry, rootfs
 from tests.lab.cache import Cache
 from tests.lab.host import run
 from tests.lab.images import Content, Entry, Image, Link
@@ -57,6 +57,12 @@ def busybox(cache: Cache, ubuntu: Path) -> Image:
     """The image of the workloads."""
     content = Content("", {"tmp": images.Directory(0o1777), **_busybox(ubuntu)}, {"Cmd": ["sh"]})
     return images.image(cache, "library/busybox", TAG, content)
+
+
+def push_busybox(cache: Cache) -> str:
+    """Offer the image of the workloads to a cluster of any layout. Returns its name for a pod."""
+    registry.push(busybox(cache, like_ubuntu.with_packages(cache, rootfs.build(cache))))
+    return f"{images.SOURCE_REGISTRY}library/busybox:{TAG}"
 
 
 @machine_network()
