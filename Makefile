@@ -158,10 +158,13 @@ fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious ed
 	$(BIN)/python -m tests.hostile $(ARGS)
 
 ##@ Benchmarks
-.PHONY: bench bench-plan bench-prepare bench-trial bench-upgrade bench-upload bench-wave
+.PHONY: bench bench-outages bench-plan bench-prepare bench-trial bench-upgrade bench-upload bench-wave
 
 bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for three of the six; see docs/reference/benchmarks.md)
 	$(BIN)/python -m bench
+
+bench-outages: dev  ## Measure how long applications are down, by hand and with this tool (root, Debian 12, Go; half an hour)
+	$(BIN)/python -m bench.outages $(ARGS)
 
 bench-plan: dev  ## Compare `plan` with kubectl and kubeadm on a real cluster (root, Debian 12, Go)
 	$(BIN)/python -m bench.plan_cost $(ARGS)

@@ -15,10 +15,10 @@ from itertools import product
 from pathlib import Path
 
 from bench.figures import exit_on_sigterm, log, print_figure
-from bench.upgrade import clients, machine, verify
+from bench.upgrade import clients, machine, verify, workload
 from bench.upgrade.ansible import ansible, installed
 from bench.upgrade.cluster import Cluster, created
-from bench.upgrade.commits import REPOSITORY, is_commit, source_of
+from bench.upgrade.commits import REPOSITORY, is_commit, revision, source_of
 from bench.upgrade.documented import documented
 from bench.upgrade.figures import ANSIBLE, DOCUMENTED, NO_HOLD, OURS, PREPARED, figures
 from bench.upgrade.ours import ours, roll_back
@@ -126,6 +126,7 @@ def measure(run: Run, key: Key, *, old_syn_timing: bool) -> Result:
         load = stack.enter_context(machine.measuring(lab.place.disk))
         measured = UPGRADES[OURS if is_commit(way) else way](run)
     verify.wait(lab, TO)
+    workload.wait(lab)
     return Result(
         workers=size.workers,
         etcd_mib=size.etcd_mib,
@@ -138,7 +139,7 @@ def measure(run: Run, key: Key, *, old_syn_timing: bool) -> Result:
         in_cluster=in_cluster,
         load=load,
         at=datetime.now(UTC).isoformat(timespec="seconds"),
-        revision=_revision(),
+        revision=revision(),
     )
 
 
@@ -147,6 +148,7 @@ def measure_rollback(run: Run) -> Rollback:
     with run.lab.probe(LIGHT) as probe, machine.measuring(run.lab.place.disk) as load:
         seconds = roll_back(run)
     verify.wait(run.lab, FROM, with_etcd=False)
+    workload.wait(run.lab)
     return Rollback(seconds=seconds, reads=probe.read, writes=probe.write, load=load)
 
 
@@ -159,10 +161,6 @@ def _log_result(result: Result) -> None:
         log(f"{name}: operator restarts: {result.in_cluster.operator_restarts}")
         for client, seen in result.in_cluster.clients.items():
             log("\n    ".join([f"{name}: {client}: {seen}", *seen.failures[:FIRST_FAILURES]]))
-
-
-def _revision() -> str:
-    return run_program(["git", "describe", "--always", "--dirty"], cwd=REPOSITORY, check=False).out.strip() or "unknown"
 
 
 def _name(key: Key) -> str:

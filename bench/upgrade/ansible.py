@@ -11,7 +11,6 @@ from pathlib import Path
 from bench.upgrade.program import kubeadm_times, run_logged
 from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
-from bench.upgrade.versions import TO
 from tests.lab import host
 from tests.lab.cache import Cache
 
@@ -40,7 +39,7 @@ def ansible(run: Run) -> Measured:
     variables.write_text(
         json.dumps(
             {
-                "version": TO,
+                "version": run.to,
                 "control_planes": run.control_planes,
                 # Ansible repeats the last number until all nodes are done.
                 "batches": [1] * len(run.control_planes) + [run.at_once],

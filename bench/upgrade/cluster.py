@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -22,6 +22,7 @@ class Cluster:
     """A lab with a snapshot, from which every measurement starts."""
 
     lab: Lab
+    wait_for_workloads: Callable[[Lab], None]
     used: bool = False
 
     def fresh(self) -> Lab:
@@ -30,19 +31,30 @@ class Cluster:
             self.lab.restore(SNAPSHOT)
         self.used = True
         self.lab.wait_settled()
-        workload.wait(self.lab)
+        self.wait_for_workloads(self.lab)
         return self.lab
 
 
 @contextmanager
 def created(size: Size, source: str, *, keep: bool = False) -> Iterator[Cluster]:
-    """Create a cluster with a workload. A single control plane has no load balancer."""
+    """Create a cluster with a workload."""
+    with running(size, (Version.parse(FROM), Version.parse(TO)), source, keep=keep) as lab:
+        etcd.bring_to_minimum(lab)
+        workload.deploy(lab, budget=size.workers > 1)
+        etcd.fill(lab, size.etcd_mib)
+        lab.snapshot(SNAPSHOT)
+        yield Cluster(lab, workload.wait)
+
+
+@contextmanager
+def running(size: Size, hop: tuple[Version, Version], source: str = "", *, keep: bool = False) -> Iterator[Lab]:
+    """Create an empty cluster. A single control plane has no load balancer."""
     spec = Spec(
         control_planes=size.control_planes,
         workers=size.workers,
         load_balancer=size.control_planes > 1,
-        version=Version.parse(FROM),
-        also=(Version.parse(TO),),
+        version=hop[0],
+        also=(hop[1],),
         source=source,
         control_plane_mib=0,  # the default is too small for a large etcd
     )
@@ -51,11 +63,7 @@ def created(size: Size, source: str, *, keep: bool = False) -> Iterator[Cluster]
         try:
             log(f"{size}: creating the cluster")
             lab.up()
-            etcd.bring_to_minimum(lab)
-            workload.deploy(lab, budget=size.workers > 1)
-            etcd.fill(lab, size.etcd_mib)
-            lab.snapshot(SNAPSHOT)
-            yield Cluster(lab)
+            yield lab
         finally:
             if not keep:
                 lab.down()

@@ -17,6 +17,11 @@ def is_commit(way: str) -> bool:
     return bool(re.fullmatch("[0-9a-f]{7,40}", way))
 
 
+def revision() -> str:
+    """The commit of this checkout."""
+    return host.run(["git", "describe", "--always", "--dirty"], cwd=REPOSITORY, check=False).out.strip() or "unknown"
+
+
 def source_of(commit: str, cache: Cache) -> Path:
     """A directory for PYTHONPATH with the commit's package. It runs with the Python and libraries of this checkout."""
 

@@ -8,7 +8,6 @@ from pathlib import Path
 from bench.upgrade.program import kubeadm_times, run_logged
 from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
-from bench.upgrade.versions import TO
 
 SCRIPT = Path(__file__).with_suffix(".sh")
 
@@ -16,7 +15,7 @@ SCRIPT = Path(__file__).with_suffix(".sh")
 def documented(run: Run) -> Measured:
     """Upgrade the nodes one at a time."""
     nodes = (" ".join(run.control_planes), " ".join(run.workers))
-    argv = ("sh", SCRIPT, run.lab.ssh_config, TO, *nodes)
+    argv = ("sh", SCRIPT, run.lab.ssh_config, run.to, *nodes)
     began = time.monotonic()
     output = run_logged(argv, run.folder / "documented.log", run.environment)
     seconds = time.monotonic() - began

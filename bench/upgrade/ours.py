@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from bench.upgrade.program import LIMIT, run_logged
 from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
-from bench.upgrade.versions import TO
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.times import times_of
 from kubectl_upgrade.world.journal import read_entries
@@ -23,7 +22,7 @@ HOLD = "holdConnections"
 def command(run: Run, name: str, *words: str | Path, out: Path | None = None, limit: float = LIMIT) -> None:
     """Run a command of the plugin. Its log is named after the command and the plan."""
     binary = Path(sys.executable).with_name("kubectl-upgrade_cp")
-    flags = ("--kubeconfig", run.lab.kubeconfig, "--ssh-config", run.lab.ssh_config)
+    flags = () if name == "report" else ("--kubeconfig", run.lab.kubeconfig, "--ssh-config", run.lab.ssh_config)
     environment = {**run.environment, "XDG_STATE_HOME": str(run.folder / "state"), "COLUMNS": "200"}
     if run.source:
         environment["PYTHONPATH"] = str(run.source)
@@ -31,10 +30,10 @@ def command(run: Run, name: str, *words: str | Path, out: Path | None = None, li
     run_logged((binary, name, *words, *flags), run.folder / f"{log}.log", environment, out=out, limit=limit)
 
 
-def make_plan(run: Run) -> Path:
+def make_plan(run: Run, *flags: str) -> Path:
     """Plan the upgrade, and return the file."""
     plan = run.folder / "plan.yaml"
-    command(run, "plan", "--to", TO, *WAIVER, "--max-unavailable", str(run.at_once), out=plan)
+    command(run, "plan", "--to", run.to, *WAIVER, "--max-unavailable", str(run.at_once), *flags, out=plan)
     return plan
 
 
@@ -53,10 +52,10 @@ def roll_back(run: Run) -> float:
     return time.monotonic() - began
 
 
-def ours(run: Run, *, hold: bool = True, prepare: bool = False) -> Measured:
+def ours(run: Run, *, hold: bool = True, prepare: bool = False, plan_flags: Sequence[str] = ()) -> Measured:
     """Run `plan`, optionally `prepare`, and `apply --yes`. All are included in the time."""
     began = time.monotonic()
-    plan = make_plan(run)
+    plan = make_plan(run, *plan_flags)
     if not hold:
         plan.write_text(without_hold(plan.read_text()))
     if prepare:

@@ -23,6 +23,11 @@ class Run:
     """the package of an earlier commit, which runs instead of this checkout's"""
 
     @property
+    def to(self) -> str:
+        """The version to upgrade to."""
+        return str(max(self.lab.spec.versions))
+
+    @property
     def names(self) -> list[str]:
         """All nodes, control planes first."""
         return [node.name for node in self.lab.nodes]

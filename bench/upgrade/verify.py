@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from bench.upgrade import workload
 from tests.lab import minors, readiness
 from tests.lab.lab import Lab
 from tests.lab.until import until
@@ -35,7 +34,6 @@ def wait(lab: Lab, to: str, *, with_etcd: bool = True) -> None:
         return "; ".join(filter(None, wrong))
 
     until(f"the cluster at {to}", LIMIT, missing)
-    workload.wait(lab)
 
 
 def wrong_nodes(answer: Mapping[str, Any], names: Iterable[str], to: str) -> Iterator[str]:
