@@ -7,8 +7,11 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.placement import read_volume_affinities
 from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready, qualified_kind
 from kubectl_upgrade.facts.shapes import ReplicaShape
+from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.workloads import JOB, Controllers
 from kubectl_upgrade.workloads.health import Workload
@@ -23,6 +26,7 @@ class Census:
     ready: Counter[Workload] = field(default_factory=Counter)
     """Ready replicas"""
     controllers: Controllers = field(default_factory=Controllers)
+    destinations: Destinations = field(default_factory=lambda: Destinations((), {}))
     queued: list[Json] = field(default_factory=list)
     """pods that run to completion and have no node yet"""
     finishing: list[Json] = field(default_factory=list)
@@ -55,4 +59,5 @@ async def read_census(cluster: Cluster) -> Maybe[Census]:
         elif found and kind in {JOB, ""}:
             census.finishing.append(found)
     census.controllers = await read_controllers(cluster, kinds)
+    census.destinations = Destinations(await read_nodes(cluster), await read_volume_affinities(cluster))
     return census

@@ -135,6 +135,20 @@ class DrainRules:
             return not exhausted and not is_needed
         return all(pdb.owner for pdb in exhausted)
 
+    def waits_for_others(self, move: Move, on_node: Sequence[Move]) -> bool:
+        """Whether the pod is evicted last, and it is not its turn yet (steps/draining/evicted_last.py)."""
+        if not self._is_last(move):
+            return False
+        others = [other for other in on_node if not other.gone and (self.exhausted(other) or not self._is_last(other))]
+        refusing = [pdb for other in others for pdb in other.pdbs if pdb.needs_all or pdb in self.exhausted(other)]
+        operators = {pdb for pdb in refusing if holds.may_wait_for_other_pods(pdb, refusing)}
+        return any(other is not move and operators.isdisjoint(other.pdbs) for other in others)
+
+    def _is_last(self, move: Move) -> bool:
+        if not move.serves or move.surge or is_ignored(move.workload.name, self.ignored):
+            return False
+        return self.serving(move.workload) <= 1 and self.census.destinations.cannot_move(move.facts)
+
     def count_missing(self, move: Move, change: int) -> None:
         self._missing[move.workload] += change * move.serves
         for pdb in move.pdbs:

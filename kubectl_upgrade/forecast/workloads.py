@@ -74,12 +74,16 @@ class Workloads:
 
         `force`: do not wait for other replicas, for a surge pod, or for a PodDisruptionBudget that an operator manages.
         """
-        chosen = []
+        chosen, by_node = [], defaultdict[str, list[Move]](list)
+        for move in moves:
+            by_node[move.node].append(move)
         for move in moves:
             if force and move.surge and move in self.pending and self.rules.falls_back(move):
                 self.pending.remove(move)
                 move.surge, move.unschedulable = False, ""
             if move.gone or move in self.pending or not (move.surge or self.rules.may_evict(move, force=force)):
+                continue
+            if self.rules.waits_for_others(move, by_node[move.node]):
                 continue
             chosen.append(move)
             if not move.surge:

@@ -90,8 +90,10 @@ class SimulatedApi:
         async with self._request("rehearse", path):
             if path == _ACCESS_REVIEWS:
                 return {**body, "status": {"allowed": _requested_permission(body) not in self._cluster.denied}}
-            at = _collection(path)
+            at = locate(path) if path.endswith("/eviction") else _collection(path)
             self._cluster.admission.review(at, dry_run=True)
+            if at.subresource:
+                return self._cluster.workloads.evict(at, json_round_trip(body), dry_run=True)
             return self._cluster.store.dry_run_create(at, body)
 
     async def dry_run_patch(self, path: str, body: Json) -> Json:

@@ -74,7 +74,7 @@ class Workloads:
             self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
         return obj
 
-    def evict(self, at: Location, body: Json) -> Json:
+    def evict(self, at: Location, body: Json, *, dry_run: bool = False) -> Json:
         """Evict a pod (POST …/pods/NAME/eviction); ApiError 429 when a PodDisruptionBudget does not allow it."""
         store = self._cluster.store
         obj = store.get(Location(at.collection, at.namespace, at.name))
@@ -85,7 +85,8 @@ class Workloads:
             raise ConflictError(f"{at}: its uid is no longer {wanted}", status=409, reason="Conflict")
         if "deletionTimestamp" not in obj["metadata"]:
             self._require_budget(obj)
-            self.end(obj)
+            if not dry_run:
+                self.end(obj)
         return {"apiVersion": "v1", "kind": "Status", "metadata": {}, "status": "Success"}
 
     def end(self, obj: Json) -> None:

@@ -94,6 +94,14 @@ def blocking_operator(mine: Collection[Pdb], theirs: Collection[Pdb]) -> Pdb | N
     return next((one for one, other in pairs if not one.allowed or other.needs_all), None)
 
 
+def may_wait_for_other_pods(pdb: Pdb, on_node: Collection[Pdb]) -> bool:
+    """Whether an operator may keep this PodDisruptionBudget until other pods have left the node, as Longhorn does until
+    its volumes are detached. `on_node`: the PDBs that hold the node's pods. An operator that creates PDBs without an
+    ownerReference may also have created the others in its namespace, such as Longhorn's for its CSI sidecars.
+    """
+    return bool(pdb.owner) or any(other.pod_kind and other.namespace == pdb.namespace for other in on_node)
+
+
 def may_need_majority(pod: MovingPod) -> bool:
     """Whether the pod may be a member of a quorum. A PodDisruptionBudget would say how many members are needed."""
     return pod.kind == STATEFUL_SET and not pod.budgets

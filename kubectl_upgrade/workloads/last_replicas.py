@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from typing import Literal, NamedTuple
 
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import AwaitedPod
@@ -19,6 +20,7 @@ from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Baseline, Health, Replica, Workload, is_ignored
 from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
+from kubectl_upgrade.workloads.immovable_pods import ImmovablePods
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions import why_not_ready
 from kubectl_upgrade.workloads.replicas import replica
@@ -37,6 +39,15 @@ _OLDEST_COUNT_SECONDS = 300.0
 _AUTOSCALER_SECONDS = 20.0
 # the reasons of the Events with which they announce a node for a pod
 _SCALE_UP_EVENTS = frozenset({"TriggeredScaleUp", "Nominated"})
+
+
+class Loss(NamedTuple):
+    """What the eviction of a claimed pod costs its workload, until the replacement is Ready."""
+
+    workload: Workload
+    state: Literal["is down", "has no majority"] = "is down"
+    is_certain: bool = False
+    """the scheduler has already found no node for the replacement of another replica"""
 
 
 @dataclass(slots=True)
@@ -75,6 +86,7 @@ class _Drain:
     found: dict[Workload, set[str]] = field(default_factory=dict)
     """uids of the Ready pods that it has found"""
     held: dict[str, Hold] = field(default_factory=dict)
+    losses: dict[str, Loss] = field(default_factory=dict)
     recount_at: float = 0
     awaited: dict[str, AwaitedPod] = field(default_factory=dict)
     """uid of a held pod → the replica that is not Ready, and for which it waits"""
@@ -92,6 +104,7 @@ class LastReplicas:
     """the run's health baseline, from its first change on"""
     failed_surges: set[str] = field(default_factory=set)
     """Deployments whose second pod has not become Ready within a drain's timeout"""
+    immovable: ImmovablePods = field(init=False)
     _counts: dict[Workload, _Count] = field(default_factory=dict)
     _claimed: set[str] = field(default_factory=set)
     """uids of pods that drains may evict"""
@@ -103,6 +116,7 @@ class LastReplicas:
 
     def __post_init__(self) -> None:
         self._pods = SharedSelection(self.health.world.clock, self.health.pods_of, every_seconds=0)
+        self.immovable = ImmovablePods(self.health.world.cluster, self.health.world.clock)
 
     def observe(self, health: Health) -> None:
         """Count the replicas in a list of pods."""
@@ -127,6 +141,10 @@ class LastReplicas:
         """The pods of a drain that must not be evicted yet, by uid. For `overdue` uids, only a firm hold counts."""
         async with self._one_at_a_time:
             return await self._claim(node, pods, overdue)
+
+    def losses(self, node: str) -> Mapping[str, Loss]:
+        """The pods that this drain may evict although their workload cannot do without them, by uid."""
+        return self._drains[node].losses
 
     def awaited(self, node: str) -> list[AwaitedPod]:
         """The pods that have to become Ready before this drain may evict the pods that it holds."""
@@ -163,6 +181,8 @@ class LastReplicas:
             count = self._counts.setdefault(pod.workload, _Count())
             count.evicted_since += 1
             count.evicted_at = self.health.world.clock.monotonic()
+            if count.evicted_since >= count.serving and not self.is_ignored(pod.workload.name):
+                drain.losses.setdefault(pod.uid, Loss(pod.workload))
         if now >= drain.recount_at:
             drain.recount_at = now + min(_PAUSE_SHARE * (now - drain.began), _LONGEST_PAUSE)
         drain.held = held
@@ -220,8 +240,7 @@ class LastReplicas:
             return hold
         if not overdue and await self._autoscaler_may_help(drain, unready[0]):
             return hold._replace(firm=False)
-        loss = "has no majority" if others else "is down"
-        self.health.notify(f"{workload} {loss} until {pod.node} is uncordoned: no other node can take its pods")
+        drain.losses[pod.uid] = Loss(workload, "has no majority" if others else "is down", is_certain=True)
         return None
 
     def _explained(self, pod: Replica, drain: _Drain, health: Health, needed: int) -> Hold:
@@ -242,6 +261,8 @@ class LastReplicas:
 
     async def _autoscaler_may_help(self, drain: _Drain, pending: Replica) -> bool:
         """Whether an autoscaler is adding a node for an unschedulable pod, or may still decide to."""
+        if not await self.immovable.may_have_autoscaler():
+            return False
         workload, now = pending.workload, self.health.world.clock.monotonic()
         if now - drain.unschedulable_since.setdefault(workload, now) < _AUTOSCALER_SECONDS:
             return True

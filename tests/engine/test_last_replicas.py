@@ -11,7 +11,7 @@ from tests.support.drains import TO, add_workload, notes, options, small, upgrad
 from tests.support.health_gate import finish, place, pods_of, repair, stop
 from tests.support.operator import assert_upgraded, when_step_begins, when_step_ends
 from tests.support.output import lines_with
-from tests.support.workloads import fewest_ready, pinned, ready
+from tests.support.workloads import add_provider_ids, fewest_ready, pinned, ready
 
 
 def killed_after_evicting(pod):
@@ -143,6 +143,7 @@ async def test_the_last_replica_waits_for_a_preemption_and_for_an_autoscaler(sig
     operator = small()
     model, pods = operator.model, add_workload(operator.model, "ingress", "w1", "w1")
     template_of(model, "ingress")["spec"] |= pinned("full")
+    add_provider_ids(model)
 
     def announce():
         (pending,) = (pod for pod in pods_of(model, "ingress") if pod not in pods)

@@ -36,6 +36,12 @@ def remove_taints(model, node):
     model.node_object(model.nodes[node])["spec"]["taints"] = []
 
 
+def add_provider_ids(model):
+    """As in a cloud, where an autoscaler may add nodes."""
+    for node in model.nodes.values():
+        model.node_object(node)["spec"]["providerID"] = f"cloud:///{node.name}"
+
+
 def _add(model, kind, name, pod, spec):
     made = objects.workload(kind, name, "shop", f"example.org/{name}:1", labels={"k8s-app": name})
     made["spec"] |= spec

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
+from kubectl_upgrade.steps.draining.evicted_last import EvictedLast
 from kubectl_upgrade.steps.draining.refusals import Refusals
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
 from kubectl_upgrade.steps.draining.waiting import wait_for
@@ -54,6 +55,8 @@ class Evictions:
     """evict the only pod of a Deployment if its rolling restart fails"""
     _refusals: Refusals = field(init=False)
     _surge: Surge = field(init=False)
+    _last: EvictedLast = field(init=False)
+    _limit_seconds: int = 0
     _on_node: SharedList[list[Json]] = field(init=False)
     _next: dict[str, float] = field(default_factory=dict)
     """pod's uid → when its eviction may be tried again"""
@@ -68,11 +71,13 @@ class Evictions:
     _overdue: set[str] = field(default_factory=set)
     """uids of the pods whose hold has ended with the first timeout"""
     _left: Sequence[Json] = ()
+    """the pods that the drain is waiting for"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
         self._surge = Surge(self.context, falls_back=self.falls_back)
+        self._last = EvictedLast(self.context, self._would_be_evicted)
         # before v1.31, the API server reads all pods of the cluster from etcd for this list
         read = partial(self.context.cluster.list, "/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
         self._on_node = SharedList(self.context.clock, read, every_seconds=0)
@@ -88,7 +93,7 @@ class Evictions:
         if not left:
             for pod in pods:
                 self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
-        self._left = left
+        self._left = [pod for pod in left if pod["metadata"]["uid"] not in self._last.waiting]
         return left
 
     async def begin(self, *, resumed: bool = False, majority: Callable[[Json], bool] = lambda _: False) -> None:
@@ -101,8 +106,16 @@ class Evictions:
     async def finish(self, limit: WaitLimit) -> None:
         """Evict the pods, and wait until they are gone. Raises StepError on timeout.
 
-        Holds that are not firm end at the timeout, and their pods then get the same time again.
+        The pods that are evicted last get the same time again, so that they are not evicted just before the timeout.
         """
+        self._limit_seconds = limit.seconds
+        await self._wait(limit)
+        if self._last.waiting:
+            self._last.release()
+            await self._wait(limit)
+
+    async def _wait(self, limit: WaitLimit) -> None:
+        """Holds that are not firm end at the timeout, and their pods then get the same time again."""
         name = self.context.node.name
         while True:
             try:
@@ -110,7 +123,7 @@ class Evictions:
             except StepError as error:
                 firm = [hold for hold in self._holds.values() if hold.firm]
                 if firm or not self._holds or self._overdue:
-                    fix = firm[0].fix if firm else _UNBLOCK
+                    fix = firm[0].fix if firm else _UNBLOCK + self._last.advice()
                     raise StepError(error.message, fix).with_awaited(self._awaited()) from error
             self._overdue = set(self._holds)
 
@@ -147,9 +160,12 @@ class Evictions:
         return max(limits)
 
     async def round(self) -> str | None:
-        """Evict the pods whose turn it is. Return None when no pod is left, else which are left and why."""
+        """Evict the pods whose turn it is. Return which pods are left and why; None if there are none, or if it is the
+        turn of those that are evicted last.
+        """
         pods = await self.remaining()
         if not pods:
+            self._last.waiting.clear()
             return None
         staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
         self.refuse(staying)
@@ -157,23 +173,31 @@ class Evictions:
         others = [pod for pod in staying if pod["metadata"]["uid"] not in holds]
         holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
         self._holds = holds
+        await self._last.choose(staying)
         for pod in staying:
             uid = pod["metadata"]["uid"]
             if uid in holds:
                 self._holding[uid] = holds[uid].reason
                 self._report(f"waiting for {pod_name(pod)}: {holds[uid].reason}", once=uid)
+            elif uid in self._last.waiting:
+                self._holding.pop(uid, None)
             elif self.context.clock.monotonic() >= self._next.get(uid, 0.0):
                 await self._try_to_evict(pod)
-        held = {uid: self._holding[uid] for uid in (p["metadata"]["uid"] for p in staying) if uid in self._holding}
-        lines = self._describe_held([pod for pod in staying if pod["metadata"]["uid"] in held])
+        held = [pod for pod in staying if pod["metadata"]["uid"] in self._holding]
+        refused = [pod for pod in held if pod["metadata"]["uid"] not in holds]
+        if await self._last.is_their_turn(pods, self._refusals.held_by_operators(refused), self._limit_seconds):
+            return None
+        lines = self._describe_held(held)
         lines += await self._describe_terminating([pod for pod in pods if pod["metadata"].get("deletionTimestamp")])
+        if self._last.waiting:
+            lines.append(self._last.describe())
         left = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
         return f"{left} left ({'; '.join(lines[:_SHOWN]) or 'evicted just now'})"
 
     async def _try_to_evict(self, pod: Json) -> None:
         uid = pod["metadata"]["uid"]
         try:
-            await self._evict(pod)
+            await self.context.cluster.create(*_eviction(pod))
         except NotFoundError:
             return
         except ApiError as error:
@@ -192,17 +216,14 @@ class Evictions:
             if grace > _LONG_GRACE:
                 self._report(f"{pod_name(pod)} may take {grace} s to terminate (its grace period)")
 
-    async def _evict(self, pod: Json) -> None:
-        metadata = pod["metadata"]
-        body = {
-            "apiVersion": "policy/v1",
-            "kind": "Eviction",
-            "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]},
-            # without gracePeriodSeconds the pod's own applies
-            "deleteOptions": {"preconditions": {"uid": metadata["uid"]}},
-        }
-        path = f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}/eviction"
-        await self.context.cluster.create(path, body)
+    async def _would_be_evicted(self, pod: Json) -> bool:
+        try:
+            await self.context.cluster.dry_run_create(*_eviction(pod))
+        except NotFoundError:
+            return True
+        except ApiError:
+            return False
+        return True
 
     def _report(self, line: str, *, once: str = "") -> None:
         """Print a line once. Of lines with the same `once`, only the first is printed."""
@@ -241,6 +262,18 @@ class Evictions:
         """Seconds past the end of the pod's grace period, which is its deletionTimestamp."""
         end = datetime.fromisoformat(pod["metadata"]["deletionTimestamp"])
         return (self.context.clock.now() - end).total_seconds()
+
+
+def _eviction(pod: Json) -> tuple[str, Json]:
+    """The path and the body of the request."""
+    metadata = pod["metadata"]
+    return f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}/eviction", {
+        "apiVersion": "policy/v1",
+        "kind": "Eviction",
+        "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]},
+        # without gracePeriodSeconds the pod's own applies
+        "deleteOptions": {"preconditions": {"uid": metadata["uid"]}},
+    }
 
 
 def _is_ready(node: Json) -> bool:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, moving_pod, pod_name, read_pdbs
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, StepError
+from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.workloads.holds import may_wait_for_other_pods
 from kubectl_upgrade.workloads.replicas import reason_of
 from kubectl_upgrade.world import Json
 
@@ -27,6 +30,14 @@ class Refusals:
     """a pod's namespace and labels → when its explanation expires, and the explanation"""
     _awaited: dict[str, list[AwaitedPod]] = field(default_factory=dict)
     """the same key → the pods of its PodDisruptionBudget that are not Ready"""
+    _budgets: dict[str, Pdb] = field(default_factory=dict)
+    """the same key → its PodDisruptionBudget"""
+
+    def held_by_operators(self, refused: Sequence[Json]) -> set[str]:
+        """The uids of the pods that an operator may be holding: with its PodDisruptionBudget, or with a webhook."""
+        budgets = {pod["metadata"]["uid"]: self._budgets.get(_key(pod)) for pod in refused}
+        known = [budget for budget in budgets.values() if budget]
+        return {uid for uid, budget in budgets.items() if not budget or may_wait_for_other_pods(budget, known)}
 
     def awaited(self, pod: Json) -> list[AwaitedPod]:
         """The pods that were not Ready when this pod's eviction was last refused."""
@@ -62,7 +73,7 @@ class Refusals:
             )
         if not holding:
             return error.message
-        budget = holding[0].budget.over(moving_pod(pod, ()))
+        budget = self._budgets[_key(pod)] = holding[0].budget.over(moving_pod(pod, ()))
         if budget.allowed > 0:  # it has changed since the refusal, or was not its cause
             return f"{error.message} (PDB {budget} allows an eviction now; trying again)"
         not_ready = await self._not_ready(namespace, holding[0], self._awaited[_key(pod)])

@@ -1,0 +1,92 @@
+"""Delays the evictions that take a workload down until the uncordon, so that they come after all others."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.facts.pods import moving_pod, pod_name
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.workloads.last_replicas import Loss
+from kubectl_upgrade.world import Json
+
+# An operator that only has to switch over needs about this long. One that waits for these pods would take forever.
+_OPERATOR_SECONDS = 30
+
+
+@dataclass(slots=True)
+class EvictedLast:
+    """The last pods of one drain. All keys are the uids of pods."""
+
+    context: StepContext
+    would_be_evicted: Callable[[Json], Awaitable[bool]]
+    """asks the API server, without evicting the pod"""
+    waiting: dict[str, Json] = field(default_factory=dict)
+    """the pods that stay although they could be evicted"""
+    _losses: dict[str, Loss] = field(default_factory=dict)
+    """of the pods that have been waiting"""
+    _judged: set[str] = field(default_factory=set)
+    _only_operators_since: float | None = None
+    _is_released: bool = False
+
+    async def choose(self, staying: Sequence[Json]) -> None:
+        """Decide for each pod whether it waits, as soon as its workload has no other replica to lose."""
+        replicas = self.context.replicas
+        losses = replicas.losses(self.context.node.name)
+        for pod in staying:
+            uid = pod["metadata"]["uid"]
+            if uid not in losses or uid in self._judged or self._is_released:
+                continue
+            if losses[uid].is_certain or await replicas.immovable.cannot_move(moving_pod(pod, ())):
+                self.waiting[uid], self._losses[uid] = pod, losses[uid]
+            self._judged.add(uid)
+        uids = {pod["metadata"]["uid"] for pod in staying}
+        self.waiting = {uid: pod for uid, pod in self.waiting.items() if uid in uids}
+
+    async def is_their_turn(self, left: Sequence[Json], held_by_operators: Collection[str], limit_seconds: int) -> bool:
+        """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
+        others = {
+            pod["metadata"]["uid"]
+            for pod in left
+            if pod["metadata"]["uid"] not in self.waiting
+            and not (pod["metadata"]["uid"] in self._losses and pod["metadata"].get("deletionTimestamp"))
+        }
+        if not self.waiting or not others.issubset(held_by_operators):
+            self._only_operators_since = None
+            return False
+        if others:
+            now = self.context.clock.monotonic()
+            if self._only_operators_since is None:
+                self._only_operators_since = now
+            if now - self._only_operators_since < min(_OPERATOR_SECONDS, limit_seconds / 3):
+                return False
+        return await self._can_all_leave()
+
+    async def _can_all_leave(self) -> bool:
+        """A pod whose eviction would be refused stops waiting, so that it is tried first and the rest wait for it."""
+        if len(self.waiting) == 1:
+            return True
+        refused = [uid for uid, pod in self.waiting.items() if not await self.would_be_evicted(pod)]
+        for uid in refused:
+            del self.waiting[uid]
+        return not refused
+
+    def release(self) -> None:
+        """Let the waiting pods be evicted, and say what that costs."""
+        for uid in self.waiting:
+            loss = self._losses[uid]
+            self.context.notify(
+                f"{loss.workload} {loss.state} until {self.context.node.name} is uncordoned: "
+                "no other node can take its pods"
+            )
+        self.waiting, self._is_released = {}, True
+
+    def describe(self) -> str:
+        return f"{some_of([pod_name(pod) for pod in self.waiting.values()])}: cannot move, and will be evicted last"
+
+    def advice(self) -> str:
+        """For an operator whose PodDisruptionBudget cannot be told from a user's."""
+        names = sorted({self._losses[uid].workload.name for uid in self.waiting})
+        flags = " ".join(f"--ignore-workload {name}" for name in names)
+        return f"; if they wait for {some_of(names)} to leave first, add `{flags}`" if names else ""
