@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.steps.effects import Effect, Effects, command, file, only, other
+from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
 
 RESTART_KUBELET = command("systemctl restart kubelet")
@@ -58,4 +58,5 @@ def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
         yield from CONNECTION_HOLD
     yield from exchange()
     yield other("stops the old components with SIGTERM, or SIGKILL if they hang")
+    yield api("update", "leases", "kube-system/kube-{controller-manager,scheduler}", "releases those of this node")
     yield from STALE_PODS

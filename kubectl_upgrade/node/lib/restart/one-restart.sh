@@ -6,7 +6,7 @@
 #   old_etcd_minor  etcd's minor version before the exchange
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
-include exchange component-processes component-health connection-hold
+include exchange component-processes component-health connection-hold leader-leases
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -67,6 +67,8 @@ _restart_with_new_files() {
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     _protect_etcd_data
     record_mounted_credentials
+    # shellcheck disable=SC2086 # a list of words
+    note_leaders $restarting
     # The quorum guard sets this only if etcd restarts. Otherwise, _fail_if_quorum_lost has no members to query.
     other_member_urls=
     case $restarting in
@@ -88,6 +90,7 @@ _restart_with_new_files() {
         _revert "$why" "$old_version"
     fi
     release_connections
+    release_leader_leases
     close_exchange
     record_manifest_hashes >/dev/null ||
         info "cannot write $UPGRADE_CP_KEEP/manifests: this run will not notice further changes to this node's manifests"
@@ -160,6 +163,7 @@ _stop_kubelet_and_components() {
     case $restarting in *kube-apiserver*) hold_connections $restarting ;; esac
     # shellcheck disable=SC2086 # a list of words
     stop_all_except_etcd $restarting
+    note_exit_of_leaders
 }
 
 # _stop_etcd_and_start_after COMMAND…: run it while the kubelet and all restarting components are stopped.
@@ -217,6 +221,7 @@ _await_old_components() {
     local failed=0
     await_components 300 || failed=1
     release_connections
+    release_leader_leases
     return "$failed"
 }
 
