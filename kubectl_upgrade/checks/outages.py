@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
@@ -27,9 +27,8 @@ class Outages:
     """their only replica is evicted, and starts on another node"""
 
 
-def expected_outages(facts: Facts, pods: Sequence[MovingPod], context: CheckContext) -> Outages:
+def expected_outages(facts: Facts, pods: Sequence[MovingPod], drained: set[str], surge: Collection[str]) -> Outages:
     """Whether another node has capacity is left to the forecast. Pods that run to completion serve nobody."""
-    drained = {node.name for node in context.drained(facts.nodes)}
     destinations, replaced_first = Destinations(facts.nodes, facts.volumes), _replaced_first(facts)
     replicas = defaultdict[str, list[MovingPod]](list)
     for pod in pods:
@@ -44,7 +43,7 @@ def expected_outages(facts: Facts, pods: Sequence[MovingPod], context: CheckCont
         waits = len(homes) == 1 and homes <= drained and not first.placement.tolerates(CORDON_TAINT)
         if waits and homes.isdisjoint(replaced_first):
             outages.down[first.workload_name] = homes.pop()
-        elif not others and first.workload_name not in context.surge:
+        elif not others and first.workload_name not in surge:
             outages.restarting.add(first.workload_name)
     return outages
 
@@ -70,7 +69,8 @@ def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """
     if context.short_run_id or isinstance(facts.pods, Unknown) or isinstance(facts.budgets, Unknown):
         return  # a resumed run has changed nodes itself; unmanaged-pods and disruption-budgets report the others
-    down = expected_outages(facts, facts.pods, context).down
+    drained = {node.name for node in context.drained(facts.nodes)}
+    down = expected_outages(facts, facts.pods, drained, context.surge).down
     if not down:
         return
     nodes = sorted(set(down.values()), key=natural_sort_key)

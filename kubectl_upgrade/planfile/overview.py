@@ -43,6 +43,7 @@ def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
         "etcd": _etcd(plan),
         "Maintenance": "; ".join(_maintenance(plan)),
         "API": _api(plan),
+        "Applications": _applications(plan),
         "Window": window_row(plan),
         **pool_rows(plan),
         "Drains": _drains(plan),
@@ -172,6 +173,24 @@ def _api(plan: Plan) -> str:
     if endpoint == "none":
         return "control planes restart one at a time; without a controlPlaneEndpoint, their clients see each restart"
     return f"stays available if {endpoint} fails over: control planes restart one at a time"
+
+
+def _applications(plan: Plan) -> str:
+    if not (plan.steps_of(DrainNode) or plan.managed):
+        return "keep running: no node is drained"
+    expected = plan.applications
+    if expected is None:
+        return "unknown: this plan does not record them; plan again, or run `prepare` for a forecast"
+    if expected.unread == "pods":
+        return "unknown: pods could not be listed"
+    parts = []
+    if expected.down:
+        parts.append(f"down while their node is drained: {some_of(expected.down, 10)}")
+    if expected.restart:
+        parts.append(f"restart with their single replica: {some_of(expected.restart, 10)}")
+    if expected.unread:
+        parts.append("unknown for those with local volumes: PersistentVolumes could not be listed")
+    return "; ".join(parts) or "stay available, if the other nodes have capacity for their pods"
 
 
 def _drains(plan: Plan) -> str:

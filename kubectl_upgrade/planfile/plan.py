@@ -84,6 +84,8 @@ class Plan:
     """for the review: how the workers were assigned to `pools`; `apply` does not evaluate these selectors"""
     preflight: tuple[PreflightEntry, ...] = ()
     """the findings of the checks; every check that is not listed has passed"""
+    applications: Applications | None = None
+    """for the review: what the drains and soaks were expected to mean for workloads when the plan was made"""
     availability: Availability | None = None
     surge: tuple[DeploymentName, ...] = ()
     """Deployments with one replica that stay available: a drain starts the new pod before the old one stops"""
@@ -218,6 +220,20 @@ class PoolSelector:
 
     pool: Slug
     selector: Text
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Applications:
+    """Workloads by `namespace/name`. Whether other nodes have capacity for their pods is not considered."""
+
+    down: tuple[Text, ...] = ()
+    """no other node can run them, so they are down until their node is uncordoned"""
+    restart: tuple[Text, ...] = ()
+    """their only replica is evicted, and starts on another node"""
+    unread: Literal["pods", "persistentvolumes"] | None = None
+    """what could not be listed, so that more workloads may be affected"""
+    idle_canaries: tuple[NodeName, ...] = ()
+    """canaries that are likely to run no application during their soak"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

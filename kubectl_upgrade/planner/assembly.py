@@ -15,6 +15,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.findings import equal_ones_together
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PoolSelector, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
+from kubectl_upgrade.planner.applications import with_applications
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import Options
@@ -85,7 +86,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         hooks=options.hooks or {},
         window=options.pool_options.window,
     )
-    return complete_plan(plan, inputs)
+    return with_applications(complete_plan(plan, inputs), facts)
 
 
 def _excluded_workers(basis: Basis, *, rollback: bool) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ osUpdates: security
 
 # These limits apply to every pool that does not set its own.
 maxUnavailable: 10%
-canary: 1
+canary: 2  # the drain of the second one moves applications to the first
 soak: 10m
 
 # Pools are upgraded in this order. Workers that match no selector follow, in the pool `workers`.

@@ -33,7 +33,7 @@ VIA = Options(via=(Version.parse("v1.36.8"),))
 BATCHES = Options(
     max_unavailable="25%",
     pool_options=PoolOptions(
-        canary=1,
+        canary=2,
         soak_seconds=600,
         pause=True,
         max_failures=1,

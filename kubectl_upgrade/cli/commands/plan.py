@@ -89,7 +89,6 @@ def plan(
         from kubectl_upgrade.checks import blockers
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
-        from kubectl_upgrade.report.empty_soaks import empty_soaks
         from kubectl_upgrade.report.estimate import estimate
 
         print_choices(checked)
@@ -97,8 +96,6 @@ def plan(
         made = usable_plan(checked)
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
-    for line in empty_soaks(made, checked.facts.pods):
-        notify(f"note: {line}")
     origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
     expected = estimate(made, pace_of(checked.facts, timed=False), asyncio.run(world.state.last_run(made.cluster.uid)))
     stops = len(blockers(checked.check_results))

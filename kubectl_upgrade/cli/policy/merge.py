@@ -92,7 +92,7 @@ class Merge:
         flags = self._of_pool(pool)
         if not flags.canary and "canary" not in self.typed:
             idle = (camel(name) for name, value in self._own(pool).items() if name in _AFTER_CANARY and value)
-            self.source.refuse([Problem(("pools", index, key), "it needs a canary", "add `canary: 1`") for key in idle])
+            self.source.refuse([Problem(("pools", index, key), "it needs a canary", "add `canary: 2`") for key in idle])
         flags = _without_idle_soak(flags)
         return LabelPool(
             name=pool.name,

@@ -17,6 +17,7 @@ Kind: TypeAlias = Literal[
     "short-timeout",
     "objects-lost",
     "settings-lost",
+    "empty-soak",
     "outdated-finding",
     "removed",
     "moved",

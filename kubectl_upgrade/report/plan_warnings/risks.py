@@ -11,6 +11,7 @@ from kubectl_upgrade.planfile.overview import without_backup
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets
 from kubectl_upgrade.planfile.targets import left_behind, stages_of, upgraded_undrained
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.report.plan_warnings.empty_soaks import empty_soaks
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -38,6 +39,7 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
         yield PlanWarning("waiver", text, subject=DRAIN)
     yield from _pool_limits(plan)
     yield from _short_timeouts(plan)
+    yield from empty_soaks(plan)
     if kinds := dict.fromkeys(kind for step in plan.steps_of(TryControlPlane) for kind in step.may_lose):
         yield PlanWarning("objects-lost", "Objects of some kinds may be lost", ", ".join(kinds))
     if settings := dict.fromkeys(name for step in plan.steps_of(KeepSettings) for name in step.lost):

@@ -1,0 +1,58 @@
+"""Records in a plan what its drains and soaks mean for applications, so that a review needs no cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from kubectl_upgrade.checks.outages import expected_outages
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.plan import Applications, Plan, Stage
+from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.targets import Worker
+
+
+def with_applications(plan: Plan, facts: Facts) -> Plan:
+    """A plan that evicts no pod and has no empty soak records nothing."""
+    drained = {node.name for _, stage, nodes in stages_of(plan) if stage.steps_of(DrainNode) for node in nodes}
+    if plan.purpose == "upgrade" and plan.hops:
+        drained |= facts.machines.replaced(plan.cluster.to)
+    applications = Applications(idle_canaries=tuple(dict.fromkeys(_idle_canaries(plan, facts))))
+    if not drained:
+        return replace(plan, applications=applications) if applications.idle_canaries else plan
+    if isinstance(facts.pods, Unknown):
+        return replace(plan, applications=replace(applications, unread="pods"))
+    outages = expected_outages(facts, facts.pods, drained, plan.surge)
+    applications = replace(
+        applications,
+        down=tuple(sorted(map(visible, outages.down))),
+        restart=tuple(sorted(map(visible, outages.restarting))),
+        unread="persistentvolumes" if isinstance(facts.volumes, Unknown) else None,
+    )
+    return replace(plan, applications=applications)
+
+
+def soaks_of(plan: Plan) -> Iterator[tuple[Stage, list[Worker]]]:
+    """Each stage that a soak follows, with its canaries."""
+    for _, stage, targets in stages_of(plan):
+        canaries = [target for target in targets if isinstance(target, Worker)]
+        if canaries and stage.after and stage.after.soak_seconds:
+            yield stage, canaries
+
+
+def is_emptied_by_drain(stage: Stage, canaries: Sequence[Worker]) -> bool:
+    """A second canary's drain would move pods back to the first."""
+    return bool(stage.steps_of(DrainNode)) and len(canaries) == 1
+
+
+def _idle_canaries(plan: Plan, facts: Facts) -> Iterator[str]:
+    for stage, canaries in soaks_of(plan):
+        names = [canary.name for canary in canaries]
+        may_run_application = isinstance(facts.pods, Unknown) or any(
+            pod.node in names and pod.ready and pod.namespace != "kube-system" for pod in facts.pods
+        )
+        if is_emptied_by_drain(stage, canaries) or not may_run_application:
+            yield from names
