@@ -82,11 +82,13 @@ def main(words):
     parser.add_argument("--harms", nargs="+", metavar="FUNCTION", help="only the seeds with these kinds of harm")
     parser.add_argument("--workers", type=int, default=6, help="at least 6")
     parser.add_argument("--add-ons", action="store_true", help="install the add-ons, and reboot every node")
+    parser.add_argument("--pinned", action="store_true", help="add workloads that cannot leave their node")
     args = parser.parse_args(words)
+    setup = Setup(args.workers, args.add_ons, args.pinned)
     seeds = range(args.first, args.first + args.seeds)
     chosen = [seed for seed in seeds if args.only in {None, "harmed" if seed % 2 else "healthy"}]
     if args.harms:
         chosen = [seed for seed in chosen if seed % 2 and harm_of(seed).__name__ in args.harms]
     # the workers need not search the imported modules for garbage
     with ProcessPoolExecutor(os.cpu_count(), initializer=gc.freeze) as pool:
-        return 0 if report(list(pool.map(partial(run_seed, setup=Setup(args.workers, args.add_ons)), chosen))) else 1
+        return 0 if report(list(pool.map(partial(run_seed, setup=setup), chosen))) else 1

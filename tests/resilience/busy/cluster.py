@@ -13,6 +13,7 @@ from tests.resilience.busy.controllers import record_restarts
 from tests.resilience.busy.judge import Damage, Truth, Worse
 from tests.support import add_ons, harm, rollback
 from tests.support.apps import App, fail, image_of
+from tests.support.workloads import add_stateful_set, local_volume, pinned
 
 BUGGY = "-buggy"
 UPGRADE, MAINTENANCE, ROLLBACK = "upgrade", "maintenance", "rollback"
@@ -30,6 +31,7 @@ _TOO_RECENT_SECONDS = 30
 class Setup:
     workers: int
     add_ons: bool
+    pinned: bool = False
 
 
 @dataclass(frozen=True)
@@ -90,6 +92,15 @@ class BusyCluster:
         self.at_step("reboot-node", self.workers, self._restart_containers)
         if self.setup.add_ons:
             self._install_add_ons()
+        if self.setup.pinned:
+            self._install_pinned_workloads()
+
+    def _install_pinned_workloads(self):
+        """Workloads that cannot move: with a local volume, with a node selector, and with both replicas on one node."""
+        model, nodes = self.model, self.random.choices(self.workers, k=3)
+        add_stateful_set(model, "orders-db", nodes[0], pod=local_volume(model, "orders", nodes[0]))
+        add_ons.with_local_volume(model, "files", nodes[1])
+        add_stateful_set(model, "cache", nodes[2], nodes[2], pod=pinned(nodes[2]))
 
     def _restart_containers(self, node):
         """After a reboot, the kubelet counts a restart for each container that was running."""
