@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.checks.outages import expected_outages
+from kubectl_upgrade.checks.outages import Outages, expected_outages
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Unknown
@@ -15,17 +15,27 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 
 
-def with_applications(plan: Plan, facts: Facts) -> Plan:
-    """A plan that evicts no pod and has no empty soak records nothing."""
+def outages_of(plan: Plan, facts: Facts) -> Outages:
+    """What the plan's drains do to workloads. Empty if pods could not be listed."""
+    if isinstance(facts.pods, Unknown):
+        return Outages()
+    return expected_outages(facts, facts.pods, _drained(plan, facts), plan.surge)
+
+
+def _drained(plan: Plan, facts: Facts) -> set[str]:
     drained = {node.name for _, stage, nodes in stages_of(plan) if stage.steps_of(DrainNode) for node in nodes}
     if plan.purpose == "upgrade" and plan.hops:
         drained |= facts.machines.replaced(plan.cluster.to)
+    return drained
+
+
+def with_applications(plan: Plan, facts: Facts, outages: Outages) -> Plan:
+    """A plan that evicts no pod and has no empty soak records nothing."""
     applications = Applications(idle_canaries=tuple(dict.fromkeys(_idle_canaries(plan, facts))))
-    if not drained:
+    if not _drained(plan, facts):
         return replace(plan, applications=applications) if applications.idle_canaries else plan
     if isinstance(facts.pods, Unknown):
         return replace(plan, applications=replace(applications, unread="pods"))
-    outages = expected_outages(facts, facts.pods, drained, plan.surge)
     applications = replace(
         applications,
         down=tuple(sorted(map(visible, outages.down))),

@@ -15,7 +15,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.findings import equal_ones_together
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PoolSelector, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
-from kubectl_upgrade.planner.applications import with_applications
+from kubectl_upgrade.planner.applications import outages_of, with_applications
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import Options
@@ -78,15 +78,17 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
         hops=hops,
     )
+    outages = outages_of(plan, facts)
     inputs = PassInputs(
         nodes=len(facts.linux),
         only_control_planes=len(facts.linux) == len(basis.control_planes),
+        stages_control_planes=any(node.name in outages.down.values() for node in plan.control_planes),
         key_line=line_of_refreshed_key(facts),
         downloads=facts.downloads.digest if facts.downloads else "",
         hooks=options.hooks or {},
         window=options.pool_options.window,
     )
-    return with_applications(complete_plan(plan, inputs), facts)
+    return with_applications(complete_plan(plan, inputs), facts, outages)
 
 
 def _excluded_workers(basis: Basis, *, rollback: bool) -> tuple[str, ...]:

@@ -33,7 +33,12 @@ from kubectl_upgrade.planner.rollback import RollbackOrder
 from kubectl_upgrade.rules import images_with, rules_between
 from kubectl_upgrade.steps.binaries import PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane, ReplaceStaticPods, RestoreControlPlane
+from kubectl_upgrade.steps.control_plane import (
+    PrepareControlPlane,
+    ReplaceControlPlane,
+    ReplaceStaticPods,
+    RestoreControlPlane,
+)
 from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, PullEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
@@ -69,7 +74,12 @@ def default_plan(plan: Plan) -> DefaultPlan:
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
     # earlier releases did not record excluded workers, and did not test control planes
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
-    inputs = PassInputs(nodes=node_count(plan), only_control_planes=only_control_planes, downloads=plan.downloads)
+    inputs = PassInputs(
+        nodes=node_count(plan),
+        only_control_planes=only_control_planes,
+        stages_control_planes=bool(plan.steps_of(PrepareControlPlane)),
+        downloads=plan.downloads,
+    )
     made = complete_plan(replace(plan, availability=PROBE, surge=(), hops=hops), inputs)
     return DefaultPlan(made, tuple(_variants(plan)))
 

@@ -11,6 +11,7 @@ from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hooks import with_hooks
 from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.planner.staged_control_planes import with_staged_control_planes
 from kubectl_upgrade.planner.try_pod import with_pod_test
 from kubectl_upgrade.planner.uploads import with_uploads
 from kubectl_upgrade.planner.windows import with_window
@@ -23,6 +24,8 @@ class PassInputs:
     nodes: int
     """how many Linux nodes the cluster has"""
     only_control_planes: bool
+    stages_control_planes: bool = False
+    """the drain of a control plane node takes a workload down"""
     key_line: str | None = None
     """the minor version whose repository has the refreshed signing key, if a node needs it"""
     downloads: str = ""
@@ -34,7 +37,7 @@ class PassInputs:
 
 def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
     """Run all passes in order. Each sees the stages and steps that the earlier ones have added."""
-    hops = plan.hops
+    hops = with_staged_control_planes(plan.hops) if inputs.stages_control_planes else plan.hops
     hops = with_pod_test(hops, inputs.nodes, plan.undrained, only_control_planes=inputs.only_control_planes)
     hops = with_key_refresh(hops, inputs.key_line, inputs.nodes)
     hops = with_uploads(hops, inputs.downloads, inputs.nodes)

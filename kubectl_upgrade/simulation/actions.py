@@ -226,6 +226,7 @@ WITHOUT_EFFECT = (
     "give-settings-back",  # only a real kubeadm that was interrupted leaves settings to restore
     "keep-open-file-limit",  # simulated containers have no limits
     "keep-settings",  # later actions read its arguments from the node's units; see kept_settings.py
+    "prepare-control-plane",  # the simulated replace-control-plane writes the files itself
     "refresh-repository-key",  # the simulated package manager verifies no signatures
     "remove-leftovers",  # only helper.sh runs it
     "try-containerd",  # a trial, which always passes

@@ -48,6 +48,34 @@ class KubeadmPreflight(Step):
 
 
 @step(
+    "stage the new files of the control plane",
+    work="kubeadm",
+    seconds=4,
+    restarts=(),
+    software="none",
+    requires=None,
+    changes=(),
+    non_disruptive=True,
+    undo="the staged files are deleted when the run ends",
+)
+class PrepareControlPlane(Step):
+    """Generate the files of replace-control-plane before the drain, which shortens the outage of workloads that no
+    other node can run. That step generates them again if they or their inputs have changed meanwhile.
+    """
+
+    version: Version
+
+    def effects(self, site: Site) -> Effects:
+        yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
+        yield from (*kubeadm.ON_COPY, *kubeadm.RENEWAL)
+        yield from only("if the manifests have changed since the trial", *TRIAL_EFFECTS)
+        yield from packages.late_download(site.packages)
+
+    def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
+        return Action(self.NAME, (str(self.version), target.patches, target.packages), _LIMIT_SECONDS)
+
+
+@step(
     "replace the control plane and its kubelet in one restart",
     work="kubeadm",
     seconds=24,

@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.report.departures import departures
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from tests.support import harm
 from tests.support.add_ons import add_pdb, repeat
@@ -14,6 +15,7 @@ from tests.support.apps import App, fail
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import pods_of
 from tests.support.scripted_copy import effects_on, forecast_of, with_copy
+from tests.support.stages import stage_named
 from tests.support.workloads import add_pod, add_stateful_set, local_volume, pinned, ready, remove_taints, was_evicted
 
 # the simulated node's own upgrade, and the start of the replacement
@@ -179,3 +181,15 @@ async def test_the_forecast_does_not_take_it_down_in_a_drain_that_cannot_finish(
     add_pdb(operator.model, "api", {"k8s-app": "api"}, maxUnavailable=1)
     plan = await operator.plan(options=options())
     assert effects_on(await forecast_of(with_copy(operator.model), plan), "shop/db") == effects
+
+
+async def test_a_control_plane_stages_its_files_before_a_drain_that_causes_an_outage():
+    def steps(plan):
+        return [planned.name for planned in stage_named(plan.hops[0], "first-control-plane").steps]
+
+    operator = with_database(workers=0)
+    remove_taints(operator.model, "cp1")
+    plan = await operator.plan(options=options())
+    assert steps(plan).index("prepare-control-plane") + 1 == steps(plan).index("drain-node")
+    assert "prepare-control-plane" not in str(departures(plan))
+    assert "prepare-control-plane" not in steps(await with_database().plan(options=options()))

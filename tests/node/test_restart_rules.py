@@ -54,7 +54,8 @@ class ControlPlane:
     def act(self, action, *arguments, functions=""):
         """Run an action. The functions are appended to a library that it loads after those that define them."""
         library = self.machine.file("/srv/lib/new-kubelet.sh").read_text()
-        self.machine.write("/bundle/lib/new-kubelet.sh", f"{library}\ninclude find-kubeadm\n{HEALTHY}\n{functions}\n")
+        loaded = "include find-kubeadm kubelet-sources one-restart"
+        self.machine.write("/bundle/lib/new-kubelet.sh", f"{library}\n{loaded}\n{HEALTHY}\n{functions}\n")
         return self.machine.run(action_line(action, *arguments).replace("/srv/", "/bundle/"))
 
     def replace(self, *functions):
@@ -254,3 +255,55 @@ def test_restoring_the_kubelets_settings_restarts_nothing(upgraded):
     assert upgraded.read(KUBELET_CONFIG) == "maxPods: 1"
     assert upgraded.tags["kube-apiserver"] == NEW
     assert upgraded.calls == []
+
+
+# kubeadm-config is the file /kubeadm-config, and each generation of files is recorded
+STAGING = """
+local_apiserver() { echo https://cp1; }
+call_api() { answer=$(cat /kubeadm-config); }
+kubelet_sources() { :; }
+kubelet_binary() { echo /usr/local/bin/kubelet; }
+add_kubelet() { echo generate >>/calls; }
+"""
+
+
+def prepare(node):
+    node.machine.write("/kubeadm-config", "as planned")
+    done = node.act("prepare-control-plane", NEW, "none", "apt", functions=STAGING)
+    assert done.code == 0, done.text
+    assert (node.tags, node.calls) == (TAGS, ["generate"])
+
+
+def test_files_that_were_staged_before_the_drain_are_not_generated_again(upgrading):
+    prepare(upgrading)
+    assert upgrading.replace(STAGING).code == 0
+    assert upgrading.tags == TAGS | {"kube-apiserver": NEW, "etcd": NEW_ETCD}
+    assert upgrading.calls.count("generate") == 1
+    assert not upgrading.leftovers
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "echo edited >/kubeadm-config",
+        "rm /kubeadm-config",
+        f"echo '# edited' >>{MANIFESTS}/kube-scheduler.yaml",
+        f"echo renewed >{CERTIFICATE}",
+        f"rm {MANIFESTS}/.upgrade-cp-new-etcd.yaml",
+        f"sed -i s/{NEW}/v1.36.9/ {MANIFESTS}/.upgrade-cp-new-kube-apiserver.yaml",
+    ],
+)
+def test_staged_files_are_generated_again_after_a_change(upgrading, change):
+    prepare(upgrading)
+    upgrading.machine.must(change)
+    assert upgrading.replace(STAGING).code == 0
+    assert upgrading.tags == TAGS | {"kube-apiserver": NEW, "etcd": NEW_ETCD}
+    assert upgrading.calls.count("generate") == 2
+
+
+def test_staging_leaves_an_interrupted_exchange_alone(upgrading):
+    upgrading.replace(KILLED_AFTER_EXCHANGE)
+    upgrading.machine.write("/kubeadm-config", "as planned")
+    before = upgrading.calls, upgrading.leftovers
+    assert upgrading.act("prepare-control-plane", NEW, "none", "apt", functions=STAGING).code == 0
+    assert (upgrading.calls, upgrading.leftovers) == before

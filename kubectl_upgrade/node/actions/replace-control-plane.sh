@@ -5,7 +5,7 @@
 # With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart node-copy new-kubelet find-kubeadm
+include one-restart exchange control-plane-files
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
@@ -20,26 +20,12 @@ for option; do
     esac
 done
 
-# Start only manifests that have passed the trial: kubeadm-config may have changed since.
-try_again_if_changed() {
-    local tried
-    tried=$UPGRADE_CP_KEEP/tried-$version${emulated:+-as-$emulated}
-    if [ ! -e "$tried" ] || grep -Fxq "$(hash_of_manifests "$node_copy$manifests")" "$tried"; then
-        return 0
-    fi
-    info "the manifests have changed since the trial: repeating it"
-    /bin/sh "${0%/*}/try-control-plane.sh" "$version" ${emulated:+"emulated=$emulated"} || exit
-}
-
-recover_exchange
-find_kubeadm "$version"
-if [ -n "$emulated" ]; then
-    write_control_plane_files "$version" "$with_patches"
+if [ -z "$emulated" ] && is_staged "$version"; then
+    rm "$exchange/prepared"
 else
-    write_control_plane_files "$version" "$with_patches" kubelet
-    add_kubelet "$version" "$family" "$node_copy"
+    recover_exchange
+    stage_control_plane "$version" "$with_patches" "$family" "$emulated"
 fi
-try_again_if_changed
-if [ -n "$emulated" ]; then replace_files "$node_copy"; else replace_files "$node_copy" "$version"; fi
+if [ -n "$emulated" ]; then replace_staged_files; else replace_staged_files "$version"; fi
 # Install the package of the kubelet that is already running.
 [ -n "$emulated" ] || /bin/sh "${0%/*}/$family-install-kubelet.sh" "${version#v}"
