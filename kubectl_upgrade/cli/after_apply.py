@@ -18,6 +18,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection, hooks_director
 from kubectl_upgrade.cli.terminal.output import error_lines, for_display, notify
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.comparison import ALL_HEALTHY
+from kubectl_upgrade.model.downtime import DOWN
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import AFTER_APPLY
 
@@ -65,7 +66,9 @@ class Outcome:
             if found.state != "done":
                 reason = found.message.partition("\n")[0]
                 self.summary.append(f"{context}: {found.state}" + (f": {reason}" if reason else ""))
-            elif found.health and not found.health.startswith(ALL_HEALTHY):
+                if found.health:
+                    self.summary.append(f"{context}: {found.health}")
+            elif DOWN in found.health or (found.health and not found.health.startswith(ALL_HEALTHY)):
                 self.summary.append(f"{context}: done. {found.health}")
 
     def add_error(self, error: BaseException) -> None:

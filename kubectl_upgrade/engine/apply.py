@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, r
 from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
+from kubectl_upgrade.engine.gates.downtime import look_at_outages
 from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
@@ -73,6 +74,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
                 await run.history.record(apply_options.end_event(error, world.clock.now()))
                 if held is not None:
                     await publish_progress(run, ended=run.history.last_apply)
+            error.downtime = run.history.with_downtime()
         raise
     else:
         return run.history
@@ -120,6 +122,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         if taking_over:
             await fence_control_planes(run)
         examined = await _examine_under_lock(run, ready)
+        run.clocks_ahead = examined.clocks_ahead
         await _adopt(run, examined)
         if not taking_over:
             await fence_control_planes(run)
@@ -128,6 +131,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         async with measure_availability(run, held.created), explain_failed_wait(run):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
+        await look_at_outages(run)
         note_drained(run)
         if fresh and not run.history.nodes_visited():
             await _clean_up_unchanged(run)

@@ -47,6 +47,8 @@ class UpgradeError(Exception):
         self.fix = fix
         self.apply_again = ""
         """the command that applies the plan again, as it is typed"""
+        self.downtime = ""
+        """the sentence about the workloads that were down during the run"""
         self.approval = ""
         """the value of --approve with which a campaign continues from here"""
         if resumable is not None:

@@ -243,6 +243,35 @@ class Health(JournalEvent):
     """None in earlier releases"""
 
 
+@_event("outages")
+class Outages(JournalEvent):
+    """The periods in which these workloads had no Ready pod. They replace those of earlier entries."""
+
+    subject: str = ""
+    workloads: Sequence[tuple[str, str, Sequence[tuple[float, float | None]]]]
+    """kind, name, and each start and end in seconds since 1970; the end is None until it is known"""
+
+
+@_event("undrained")
+class Undrained(JournalEvent):
+    """The target's kubelet is about to be upgraded under these Ready pods."""
+
+    since: int
+    """by the clock of the API servers, in seconds since 1970"""
+    pods: Mapping[str, tuple[str, str, str, int]]
+    """uid → its name, the kind and name of its workload, and its restarts"""
+
+
+@_event("pods-changed")
+class PodsChanged(JournalEvent):
+    """What has happened to the pods of an `Undrained` target, in addition to earlier entries."""
+
+    pods: Mapping[str, str]
+    """name → `restarted`, `replaced` or `removed`"""
+    compared: bool = False
+    """all its pods were compared"""
+
+
 class Period(TypedDict):
     """A period that starts at a time in ISO 8601."""
 

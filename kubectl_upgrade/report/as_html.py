@@ -32,7 +32,6 @@ from kubectl_upgrade.report.run_summary import (
 )
 from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
 from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
-from kubectl_upgrade.report.workloads import workload_sections
 
 _NOT_ENDED = " shows whether this run is still in progress. If it is not, run apply again to continue where it stopped."
 
@@ -139,13 +138,13 @@ def _trouble(report: RunReport) -> Element | None:
 
 
 def _workloads(report: RunReport) -> Element | None:
-    """The comparison with the cluster before the run."""
-    if not report.health:
+    """What has happened to workloads, and the comparison with the cluster before the run."""
+    if not (report.health or report.workload_sections):
         return None
     details = []
-    for heading, lines in workload_sections(report.workloads).items():
+    for heading, lines in report.workload_sections.items():
         details += [tag("h3", heading), tag("ul", *(tag("li", line) for line in lines))]
-    return tag("section", tag("h2", "Workloads"), tag("p", report.health), *details)
+    return tag("section", tag("h2", "Workloads"), tag("p", report.health) if report.health else None, *details)
 
 
 def _problem(target: TargetReport) -> Element:

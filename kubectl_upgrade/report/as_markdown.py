@@ -28,7 +28,6 @@ from kubectl_upgrade.report.run_summary import (
 )
 from kubectl_upgrade.report.stage_details import StageReview
 from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
-from kubectl_upgrade.report.workloads import workload_sections
 
 # characters with a meaning in CommonMark or GitHub's Markdown; both show numeric references as plain text
 _SPECIAL = re.compile(r"[\\`*_{}\[\]<>#|~&!$]")
@@ -65,9 +64,9 @@ def markdown_of(report: RunReport) -> str:
 
 
 def _workloads(report: RunReport) -> Iterator[str]:
-    if report.health:
-        yield f"- {escape_markdown(report.health)}"
-    for heading, lines in workload_sections(report.workloads).items():
+    if report.health or report.workload_sections:
+        yield f"- {escape_markdown(report.health or 'Workloads so far:')}"
+    for heading, lines in report.workload_sections.items():
         yield f"    - {heading}:"
         yield from (f"        - {escape_markdown(line)}" for line in lines)
 

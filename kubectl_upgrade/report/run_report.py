@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.downtime import DownWorkload
 from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.journal_entry import decode_entries, events_of, last_event
@@ -25,9 +26,10 @@ from kubectl_upgrade.planfile.targets import stage_targets, stages_of
 from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.report.applications import UndrainedNodes, application_sections, undrained_nodes
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.report.times import NodeTimes, times_of
-from kubectl_upgrade.report.workloads import all_excuses, health_verdict
+from kubectl_upgrade.report.workloads import all_excuses, health_verdict, workload_sections
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
@@ -134,6 +136,9 @@ class RunReport:
     """the result of the last comparison of the workloads; empty if this journal has none"""
     workloads: journal_event.Health | None = None
     """its details"""
+    downtime: list[DownWorkload] | None = None
+    """None if the run has not followed the workloads"""
+    undrained: UndrainedNodes | None = None
     excuses: list[Excuse] = field(default_factory=list)
     """the losses that did not stop the run, and whatever it has not compared or tested"""
     backups: list[str] = field(default_factory=list)
@@ -145,6 +150,11 @@ class RunReport:
     def seconds(self) -> float:
         """Total time of all applies, without the time between them."""
         return sum((apply.ended - apply.began).total_seconds() for apply in self.applies)
+
+    @property
+    def workload_sections(self) -> dict[str, list[str]]:
+        """All details about workloads, as lines under their headings."""
+        return application_sections(self.downtime, self.undrained) | workload_sections(self.workloads)
 
 
 def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
@@ -171,7 +181,9 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.outages = past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
     report.differences = differences_of(plan, recorded_comparisons(entries), before_run=False)
-    report.health = health_verdict(past.health) if past.health else ""
+    report.health = past.with_downtime(health_verdict(past.health)) if past.health else ""
+    report.downtime = past.downtime.workloads if past.downtime.watched_until else None
+    report.undrained = undrained_nodes(past)
     report.excuses = all_excuses(past.health, report.skipped)
     report.workloads = past.health
     if plan.cluster_configuration.etcd == "stacked":

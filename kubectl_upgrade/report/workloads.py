@@ -83,7 +83,7 @@ def workload_sections(health: journal_event.Health | None, most: int | None = No
     if most is None:
         for label, problems in _not_worse(comparison).items():
             sections[label] = _problem_lines(problems, (), most)
-    return {heading: _first(lines, most) for heading, lines in sections.items() if lines}
+    return {heading: first_lines(lines, most) for heading, lines in sections.items() if lines}
 
 
 def not_worse_line(health: journal_event.Health | None) -> str:
@@ -101,7 +101,8 @@ def _not_worse(comparison: Comparison) -> dict[str, tuple[Problem, ...]]:
     }
 
 
-def _first(lines: Sequence[str], most: int | None) -> list[str]:
+def first_lines(lines: Sequence[str], most: int | None) -> list[str]:
+    """Up to `most` lines of a section, safe to print."""
     shown = [visible(line) for line in lines[:most]]
     if more := len(lines) - len(shown):
         shown.append(f"and {more} more, which `kubectl upgrade-cp report` lists")

@@ -70,7 +70,7 @@ def compare(before: Snapshot | None, after: Snapshot) -> Comparison:
     def is_known(subject: Subject) -> bool:
         return before.covers(subject) and after.covers(subject)
 
-    rules = (_missing_replicas, _vanished, _on_nodes, _lost_capacity, _not_started, _evictions)
+    rules = (_missing_replicas, _vanished, _on_nodes, _lost_capacity, _not_started, _no_longer_ready, _evictions)
     found = [one for rule in rules for one in rule(before, after)]
     if RESTARTS not in before.unread:
         found += _restarts(before, after)
@@ -195,6 +195,17 @@ def _not_started(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
         yield _Finding(subject, f"cannot start ({reason})", _broken(is_new=subject not in before.stuck), _Rank.JOB)
     for subject, reason in after.slow.items():
         yield _Finding(subject, f"has not started yet ({reason})", _Section.STARTING, _Rank.JOB)
+
+
+def _no_longer_ready(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
+    """Pods with `restartPolicy: Never`, such as those of virtual machines. No controller counts them as missing."""
+    pods: dict[Subject, list[str]] = {}
+    for key in before.ready_once & after.unready_once.keys():
+        subject, name = after.unready_once[key]
+        pods.setdefault(subject, []).append(name)
+    for subject, names in pods.items():
+        text = f"has {several(len(names), 'pod')} Running but no longer Ready ({_listed(names)})"
+        yield _Finding(subject, text, _Section.WORSE, _Rank.DEGRADED)
 
 
 def _evictions(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:

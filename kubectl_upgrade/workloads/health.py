@@ -53,6 +53,11 @@ class Workload(NamedTuple):
         """Whether it is checked on each node. Otherwise its replicas are counted, regardless of where they run."""
         return self.kind in {DAEMON_SET, STATIC_POD, CSI_DRIVER, DRA_DRIVER, DEVICE, CONDITION, NODE, ENDPOINT.kind}
 
+    @property
+    def runs_pods(self) -> bool:
+        """Whether it is a workload in the usual sense, unlike static pods, Nodes, drivers and APIServices."""
+        return "/" in self.name and (self.kind == DAEMON_SET or not self.is_per_node)
+
 
 ENDPOINT = Workload("control plane", "endpoint")
 # kubeadm updates their templates during the run, so the run answers for them on every node
@@ -93,8 +98,19 @@ class Replica(NamedTuple):
     """since when it has been failing, in seconds since 1970; 0 if it is Ready or does not say"""
     of_rollout: bool = False
     """it belongs to an Argo Rollout, which may send all traffic to one of its revisions"""
-    ready_at: float = 0
-    """since when it has been Ready, in seconds since 1970; 0 if it is not, or does not say"""
+    serving: bool = False
+    """its Ready condition is true, even if only between two crashes"""
+    changed_at: float = 0
+    """when that condition last changed, in seconds since 1970; 0 if it does not say"""
+    restarts: int = 0
+    """of all its containers"""
+    exited_at: float = 0
+    """when the last of those that have restarted exited, in seconds since 1970"""
+
+    @property
+    def ready_at(self) -> float:
+        """Since when it has been Ready, in seconds since 1970; 0 if it is not, or does not say."""
+        return self.changed_at if self.ready else 0
 
     @property
     def awaited(self) -> AwaitedPod:

@@ -43,6 +43,7 @@ from kubectl_upgrade.workloads.health import (
 from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, dra_driver, node_health
 from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
 from kubectl_upgrade.workloads.pod_selectors import PodSelectors
+from kubectl_upgrade.workloads.readiness import Readiness
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
     combine_owners,
@@ -87,6 +88,8 @@ class HealthReader:
     """prints a line, unless it was printed before"""
     pdbs: SharedList[Maybe[tuple[PdbMatcher, ...]]] = field(init=False)
     """all PodDisruptionBudgets"""
+    readiness: Readiness | None = None
+    """sees the lists of pods"""
     _selectors: PodSelectors = field(default_factory=PodSelectors)
 
     def __post_init__(self) -> None:
@@ -95,6 +98,7 @@ class HealthReader:
     async def cluster(self, baseline: Baseline | None = None) -> Health:
         """The whole cluster. Owners are read where pods of the baseline are missing."""
         has_dra = baseline is None or any(one.kind == DRA_DRIVER for one in baseline.served)
+        requested_at = self.world.clock.now().timestamp()
         nodes, pods, drivers, slices, services, endpoint = await _all(
             self.world.cluster.list_mapped("/api/v1/nodes", node_health, shape=NodeHealthShape),
             self._pods(_PODS),
@@ -119,13 +123,18 @@ class HealthReader:
             in_process=frozenset(one.name for one in nodes if one.labelled_by == self.short_run_id),
         )
         self._selectors.note_namespaces(health)
-        return await self.with_owners(health, baseline.served, {one.name for one in nodes}) if baseline else health
+        if baseline:
+            health = await self.with_owners(health, baseline.served, {one.name for one in nodes})
+        if self.readiness and pods is not None:
+            await self.readiness.see_workloads(health, requested_at, is_cluster=True)
+        return health
 
     async def node(self, name: str, drivers_of: Container[str] = (CSI_DRIVER, DRA_DRIVER)) -> NodeState | None:
         """What runs on one node, and what it offers to pods. None if the Node was deleted.
 
         `drivers_of`: the kinds of drivers to read.
         """
+        requested_at = self.world.clock.now().timestamp()
         try:
             node, pods, drivers, slices = await _all(
                 self.world.cluster.get(f"/api/v1/nodes/{name}"),
@@ -146,10 +155,19 @@ class HealthReader:
             ),
             unread=frozenset(kind for kind, found in lists.items() if found is None),
         )
+        if self.readiness:
+            await self.readiness.see_node(health, requested_at)
         return NodeState(name=name, node=node, pods=pods or (), health=health)
+
+    async def note_drain(self, node: str, pods: Iterable[Json]) -> None:
+        """A drain has just listed the pods that have to leave its node."""
+        if self.readiness:
+            replicas = (replica(pod) for pod in pods if not has_finished(pod))
+            await self.readiness.see_drain(node, [*filter(None, replicas)])
 
     async def pods_of(self, workloads: Collection[Workload]) -> Health | None:
         """All pods of these workloads, and possibly all of some others; None if RBAC does not let us list them."""
+        requested_at = self.world.clock.now().timestamp()
         by_namespace: defaultdict[str, list[Workload]] = defaultdict(list)
         for workload in sorted(workloads):
             by_namespace[workload.namespace].append(workload)
@@ -162,7 +180,11 @@ class HealthReader:
             lists = await _in_batches([partial(self._pods_in, *one) for one in by_namespace.items()])
         if None in lists:
             return None
-        return Health(instances={**dict.fromkeys(workloads, ()), **_grouped(chain.from_iterable(filter(None, lists)))})
+        pods = _grouped(chain.from_iterable(filter(None, lists)))
+        health = Health(instances={**dict.fromkeys(workloads, ()), **pods})
+        if self.readiness:
+            await self.readiness.see_workloads(health, requested_at)
+        return health
 
     async def _pods_in(self, namespace: str, workloads: Collection[Workload]) -> Sequence[Replica] | None:
         path = f"/api/v1/namespaces/{namespace}/pods"

@@ -114,6 +114,7 @@ class _Reader:
         self.states |= cron_job_states(jobs)
         failed = list(failures(pods, jobs, before.taken or inf, self.now))
         stuck, slow = not_started(pods, jobs, self.now)
+        once = {checksum(pod.replica.uid): pod for pod in pods if pod.runs_once and not pod.replica.terminating}
 
         static = [one.replica for one in serving if one.replica.workload.kind == STATIC_POD]
         on_nodes = [one for one in (*own, *static, *await self._drivers()) if one.workload.kind != NODE]
@@ -131,6 +132,8 @@ class _Reader:
             evictions=_evictions(pods, self.now),
             stuck=stuck,
             slow=slow,
+            ready_once=frozenset(key for key, pod in once.items() if pod.replica.ready),
+            unready_once={key: (pod.replica.workload, pod.name) for key, pod in once.items() if not pod.replica.ready},
             placements=self.placements,
             devices=_devices(nodes),
             untainted=frozenset(one.name for one in nodes if not one.taints),

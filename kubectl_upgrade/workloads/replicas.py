@@ -98,8 +98,10 @@ def instance(pod: Json, now: float) -> Replica | None:
     if (metadata.get("labels") or {}).get(_MANAGED_BY) == "upgrade-cp":  # the pod of try-pod
         return None
     workload, revision = identity(pod)
-    crashes = list(_crashes(pod))
-    reason = "" if is_ready(pod) else reason_of(pod)
+    restarted = [container for container in container_statuses(pod) if container.get("restartCount")]
+    exits = ((container.get("lastState", {}).get("terminated") or {}).get("finishedAt") for container in restarted)
+    crashes, serving = list(_crashes(pod)) if restarted else [], is_ready(pod)
+    reason = "" if serving else reason_of(pod)
     if not reason and any(crash.may_recur(now) for crash in crashes):
         reason = "a container keeps restarting"
     ready = not reason
@@ -124,7 +126,10 @@ def instance(pod: Json, now: float) -> Replica | None:
         created=created_at(pod),
         failed_at=0 if ready else _failed_at(pod, crashes),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
-        ready_at=transition_time(_condition(pod, "Ready")) if ready else 0,
+        serving=serving,
+        changed_at=transition_time(_condition(pod, "Ready")),
+        restarts=sum(container["restartCount"] for container in restarted),
+        exited_at=max(map(epoch_seconds, exits), default=0),
     )
 
 

@@ -136,6 +136,10 @@ class Snapshot:
     """workload → why one of its Jobs, or of its pods that run to completion, cannot start. Reasons are not stored"""
     slow: Mapping[Subject, str] = field(default_factory=dict)
     """the same for those that may still start; not stored"""
+    ready_once: frozenset[int] = frozenset()
+    """checksums of the uids of the Ready pods with `restartPolicy: Never`"""
+    unready_once: Mapping[int, tuple[Subject, str]] = field(default_factory=dict)
+    """the same for those that are Running but not Ready → their workload and name; not stored"""
     placements: Mapping[Subject, Placement] = field(default_factory=dict)
     devices: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     """device → node → the allocatable amount"""

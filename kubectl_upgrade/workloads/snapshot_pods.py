@@ -41,6 +41,8 @@ class Pod(NamedTuple):
     name: str
     phase: str
     completes: bool
+    runs_once: bool
+    """it is Running with `restartPolicy: Never`, and none of its containers has completed"""
     was_disrupted: bool
     """it was evicted, preempted, rejected or stopped by a shutdown"""
     was_evicted: bool
@@ -80,6 +82,7 @@ def read_pod(now: float, raw: Json) -> Pod | None:
         name=raw["metadata"]["name"],
         phase=phase,
         completes=runs_to_completion(raw),
+        runs_once=phase == "Running" and raw["spec"].get("restartPolicy") == "Never" and not _is_completing(raw),
         was_disrupted=is_target or status.get("reason", "") not in {"", "DeadlineExceeded"},
         was_evicted=phase == "Failed" and status.get("reason") == "Evicted",
         api_version=owner.get("apiVersion", "") if owner and replica.workload.kind not in OWNER_RESOURCES else "",
@@ -101,6 +104,12 @@ def count_starting(pods: Sequence[Pod], now: float) -> int:
 def checksum(text: str) -> int:
     """A short substitute for a uid, which keeps a stored snapshot small."""
     return crc32(text.encode())
+
+
+def _is_completing(raw: Json) -> bool:
+    """A pod with several containers, such as a CI pod, stops being Ready when the first one is done."""
+    states = (container.get("state", {}) for container in raw["status"].get("containerStatuses") or ())
+    return any(state.get("terminated", {}).get("exitCode") == 0 for state in states)
 
 
 def _is_waiting(raw: Json, replica: Replica) -> bool:

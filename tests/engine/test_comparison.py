@@ -282,3 +282,25 @@ async def test_a_rollback_names_the_damage_that_it_has_not_repaired():
     await operator.abort()
     last = (await finish(operator, await rollback_plan(operator))).splitlines()[-1]
     assert "still unhealthy: Deployment shop/cart" in last
+
+
+_RUNS, _COMPLETED = {"state": {"running": {}}}, {"state": {"terminated": {"exitCode": 0}}}
+
+
+@pytest.mark.parametrize(
+    ("was_ready", "phase", "containers", "is_worse"),
+    [
+        (True, "Running", [_RUNS], True),
+        (True, "Running", [_RUNS, {"state": {"terminated": {"exitCode": 1}}}], True),
+        (True, "Running", [_RUNS, _COMPLETED], False),
+        (True, "Succeeded", [_COMPLETED], False),
+        (False, "Running", [_RUNS], False),
+    ],
+)
+async def test_a_pod_that_never_restarts_and_is_no_longer_ready(was_ready, phase, containers, is_worse):
+    model = small().model
+    pod = add_pod(model, "vm", "w1", owner=("kubevirt.io/v1", "VirtualMachineInstance"), restartPolicy="Never")
+    pod["status"] = {**pod["status"], "conditions": [{"type": "Ready", "status": str(was_ready)}]}
+    status = {"phase": phase, "conditions": [{"type": "Ready", "status": "False"}], "containerStatuses": containers}
+    result = await compare_around(model, lambda: pod.update(status=status))
+    assert names(result.worse) == ["VirtualMachineInstance shop/vm"] * is_worse

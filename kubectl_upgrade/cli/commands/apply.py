@@ -204,7 +204,7 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
         )
         history = _run(world, plan, alone, alone.backup_directory(), alone.command(SOME_PLAN))
         print_summary(plan, history, verbose=flags.verbose)
-        return health_verdict(history.health)
+        return history.with_downtime(health_verdict(history.health))
 
     options = WaveOptions(
         parallel=parallel,

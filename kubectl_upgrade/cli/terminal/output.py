@@ -45,6 +45,8 @@ def print_error(error: UpgradeError) -> None:
 
 def error_lines(error: UpgradeError) -> Iterator[str]:
     """An error and its fix. A stop that the user or the plan asked for is not called an error."""
+    if error.downtime:
+        yield error.downtime
     yield str(error) if isinstance(error, StoppedError) else f"error: {error}"
     if error.fix:
         yield f"   -> {error.fix}"

@@ -78,20 +78,23 @@ def print_result(plan: Plan, history: History, *, rehearsal: bool = False) -> No
 
 def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
     """The end of a summary: skipped trials, workloads, and the outcome. The last line refers to the first two."""
+    from kubectl_upgrade.report.applications import undrained_nodes, undrained_section
     from kubectl_upgrade.report.skipped_trials import in_rehearsal, skipped_trials
-    from kubectl_upgrade.report.workloads import health_verdict, not_worse_line, workload_sections
+    from kubectl_upgrade.report.workloads import first_lines, health_verdict, not_worse_line, workload_sections
 
     skipped = skipped_trials(history.not_tried)
     if rehearsal:
         skipped = in_rehearsal(skipped)
     yield from (f"warning: {one}" for one in skipped)
-    for heading, lines in workload_sections(history.health, _LISTED_WORKLOADS).items():
+    undrained = undrained_section(undrained_nodes(history))
+    sections = {heading: first_lines(lines, _LISTED_WORKLOADS) for heading, lines in undrained.items()}
+    for heading, lines in (sections | workload_sections(history.health, _LISTED_WORKLOADS)).items():
         yield f"{heading}:"
         yield from (f"  {line}" for line in lines)
     if not_worse := not_worse_line(history.health):
         yield not_worse
     steps = ", ".join(dict.fromkeys(one.step for one in skipped))
-    outcome = f"{_work_done(plan, history)} {health_verdict(history.health)}"
+    outcome = f"{_work_done(plan, history)} {history.with_downtime(health_verdict(history.health))}"
     yield f"{outcome} Skipped: {steps} (see above)." if skipped else outcome
 
 

@@ -76,7 +76,7 @@ def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
     """Asks only the local journal: the parent must learn of a failure at once, also if the API server is down."""
     if isinstance(error, LockedError):
         return ClusterState(state="locked", message=error.message)
-    found = ClusterState(state="failed", message=error.message, approval=error.approval)
+    found = ClusterState(state="failed", message=error.message, approval=error.approval, health=error.downtime)
     with suppress(UpgradeError):
         found = asyncio.run(_with_journal(found, world, plan))
     if isinstance(error, WindowClosedError):

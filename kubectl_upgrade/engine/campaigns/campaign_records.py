@@ -62,12 +62,13 @@ async def record_result(run: Run) -> None:
     held = await run.api(lambda: lock.holder(run.world.cluster))
     ending = run.history.ending or (held.ending if held is not None else "")
     if ending:
+        verdict = Comparison.of(health.comparison).verdict if health and health.comparison else ""
         result = Result(
             campaign=run.campaign.name,
             plan=digest(run.plan),
             result="done" if ending == "done" else "aborted",
             run=run.fence.run,
             at=clock.now().isoformat(timespec="seconds"),
-            health=Comparison.of(health.comparison).verdict if health and health.comparison else "",
+            health=run.history.with_downtime(verdict),
         )
         await run.api(lambda: write_result(run.world.cluster if held is None else run.cluster, result))

@@ -9,6 +9,7 @@ from math import inf
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
+from kubectl_upgrade.engine.gates.downtime import follow_readiness
 from kubectl_upgrade.engine.gates.excused import note_excuses, note_failures, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.heartbeats import wait_for_heartbeats
 from kubectl_upgrade.engine.gates.leaving import watch_health
@@ -18,6 +19,7 @@ from kubectl_upgrade.engine.gates.observation import LONGEST_OBSERVATION_SECONDS
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.result import record_comparison, snapshot_before
 from kubectl_upgrade.engine.gates.shared_reads import shared_reads
+from kubectl_upgrade.engine.gates.undrained_pods import compare_undrained_pods
 from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError
@@ -71,6 +73,7 @@ async def ensure_baseline(run: Run) -> Baseline:
     # an earlier apply may have stopped before its first change, days ago
     untouched = history.is_complete and not history.changed_nodes(run.plan)
     baseline = None if untouched else await baseline_store.load(run)
+    await follow_readiness(run, baseline)
     if not untouched:
         await load_records(run)
     if baseline is None:
@@ -89,7 +92,8 @@ async def ensure_baseline(run: Run) -> Baseline:
         else:
             baseline = replace(baseline, before=await snapshot_before(run))
             run.state(HealthGate).baseline_is_fresh = True
-        run.note(f"health baseline: {several(_count(baseline), 'workload')} with Ready pods")
+        count = sum(workload.runs_pods for workload in baseline.healthy)
+        run.note(f"health baseline: {several(count, 'workload')} with Ready pods")
     for name in sorted(run.ignored_workloads):
         if not any(is_ignored(workload.name, {name}) for workload in baseline.served):
             run.note(
@@ -170,11 +174,6 @@ async def require_health_at_end(run: Run) -> None:
 def _rested_at(run: Run, began: float) -> float:
     """When all pods may be listed again, after a comparison that began at this time of the monotonic clock."""
     return began + max(_SHORTEST_PAUSE, _PAUSE_FACTOR * (run.world.clock.monotonic() - began))
-
-
-def _count(baseline: Baseline) -> int:
-    """Count the workloads in the usual sense, without the static pods, Nodes, drivers and APIServices."""
-    return sum("/" in one.name and (one.kind == DAEMON_SET or not one.is_per_node) for one in baseline.healthy)
 
 
 def _with_additions(run: Run, baseline: Baseline, health: Health) -> Baseline:
@@ -280,7 +279,9 @@ class _Comparison:
         run, requested_at = self.run, self.run.world.clock.monotonic()
         if self.between_nodes:
             self._moving_at_request = _moved_from(run, run.working_on)
+        done = run.history.undrained.keys() & run.history.targets_done
         health = self.health = await run.health.cluster(await ensure_baseline(run))
+        await compare_undrained_pods(run, health, done)
         shared_reads(run).remember(health, requested_at)
         run.replicas.observe(health)
         watch_health(run, health)

@@ -14,8 +14,10 @@ from kubectl_upgrade.engine.gates.moved_pods import MovedPods
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, is_changing_workers, remove_record
 from kubectl_upgrade.engine.gates.recovery import Key, Recovery
 from kubectl_upgrade.engine.gates.shared_reads import shared_reads
+from kubectl_upgrade.engine.gates.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.pods import pod_name
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
@@ -78,6 +80,8 @@ class _NodeComparison:
         self._synced, self._first_compared = True, min(self._first_compared, run.world.clock.monotonic())
         found = await self._own(state)
         if state and state.is_ready:
+            for pod, _ in record.killed_pods(state):
+                await note_killed_pod(run, record.subject, pod_name(pod))
             killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
             labels = await lost_labels(run.world.cluster, record, state)
             found += [*record.scheduling_regressions(state), *labels, *killed]

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.gates.excused import scope_of
 from kubectl_upgrade.engine.gates.kubelet_access import reached_kubelets
 from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
 from kubectl_upgrade.engine.gates.shared_reads import shared_reads
+from kubectl_upgrade.engine.gates.undrained_pods import record_undrained_pods
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.inventory import ControlPlane
@@ -80,6 +81,8 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
         resources=state.required_resources(),
         reached_kubelets=await reached_kubelets(run, stage_target),
     )
+    if phase < Phase.DISRUPTED:
+        await record_undrained_pods(run, stage_target, state)
     if has_failures:
         await baseline_store.save(run, _baseline(run))
     await save_record(run, name, earlier.extended(record) if earlier else record)

@@ -36,6 +36,7 @@ class _Stored(msgspec.Struct):
     devices: tuple[tuple[str, list[float]], ...] = ()
     """with an amount for each node in `boots`"""
     untainted: tuple[int, ...] = ()
+    ready_once: tuple[int, ...] = ()
 
 
 def pack(stored: msgspec.Struct) -> str:
@@ -75,6 +76,7 @@ def encode_snapshot(snapshot: Snapshot) -> str:
         placements=tuple((one, at.revision, distances(at.nodes)) for one, at in sorted(snapshot.placements.items())),
         devices=tuple((one, [on.get(node, 0) for node in position]) for one, on in sorted(snapshot.devices.items())),
         untainted=tuple(distances(snapshot.untainted)),
+        ready_once=tuple(sorted(snapshot.ready_once)),
     )
     return pack(stored)
 
@@ -106,6 +108,7 @@ def decode_snapshot(text: str) -> Snapshot | None:
         placements=placements,
         devices=devices,
         untainted=untainted,
+        ready_once=frozenset(stored.ready_once),
     )
 
 
@@ -124,8 +127,9 @@ def shorten_snapshot(text: str, longest: int) -> str:
     if len(text) > longest and snapshot.restarts:
         snapshot = replace(snapshot, restarts={}, unread={**snapshot.unread, RESTARTS: _TOO_LARGE})
         text = encode_snapshot(snapshot)
-    if len(text) > longest and snapshot.failures:
-        snapshot = replace(snapshot, failures={}, unread={**snapshot.unread, FAILURES: _TOO_LARGE})
+    if len(text) > longest and (snapshot.failures or snapshot.ready_once):
+        unread = {**snapshot.unread, FAILURES: _TOO_LARGE}
+        snapshot = replace(snapshot, failures={}, ready_once=frozenset(), unread=unread)
         text = encode_snapshot(snapshot)
     if len(text) > longest:
         snapshot = replace(snapshot, placements={}, devices={}, unread={**snapshot.unread, PLACEMENTS: _TOO_LARGE})

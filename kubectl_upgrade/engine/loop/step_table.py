@@ -10,6 +10,7 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Generic, TypeVar
 
+from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
@@ -88,6 +89,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(DrainNode, before=take_pull_baseline),
     Handling(DrainNode, before=confirm_images, around=turn_to_drain),
     Handling(UncordonNode, after=end_turn),
+    Handling(Step, after=note_kubelet_restart),
     Handling(RebootStep, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
     Handling(WaitMachine, after=require_pull_after_boot),

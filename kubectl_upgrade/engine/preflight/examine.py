@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
-from kubectl_upgrade.checks.base import Finding
+from kubectl_upgrade.checks.base import Finding, systems
 from kubectl_upgrade.engine.preflight.downloads import check_workers_without_uploads, verify_downloads
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.recorded_progress import (
@@ -24,12 +24,14 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.clocks import ClockOffset, skew
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import PoolNode
 from kubectl_upgrade.model.logins import control_plane_login_error
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -64,6 +66,8 @@ class Examined:
     serving_certificates: tuple[str, ...] = ()
     """as in UnmanagedAddOns"""
     pace: Pace
+    clocks_ahead: Mapping[str, float]
+    """node → how far its clock is ahead of this machine's at least. The empty name stands for the API servers"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +131,19 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         finished=comparison.finished,
         serving_certificates=unrenewed_serving_certificates(facts),
         pace=pace_of(facts, timed=True),
+        clocks_ahead=_clocks_ahead(facts),
     )
+
+
+def _clocks_ahead(facts: Facts) -> dict[str, float]:
+    ahead = {}
+    for node, host, system in systems(facts):
+        if not isinstance(host.asked, Unknown):
+            offset = ClockOffset(system.clock - host.asked[1], system.clock - host.asked[0])
+            ahead[node.name] = skew(offset, ClockOffset(0, 0))
+            if node.control_plane:
+                ahead[""] = ahead[node.name]
+    return ahead
 
 
 async def compare(world: World, plan: Plan, history: History | None = None, *, run: str = "") -> Comparison:

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.run_state.last_apply import LastApply, short_reason
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
@@ -74,6 +75,11 @@ class JournalState:
     """the health baseline, as baseline_store.py encodes it"""
     health: journal_event.Health | None = None
     """the result of the last comparison with it"""
+    downtime: Downtime = field(default_factory=Downtime)
+    undrained: dict[str, journal_event.Undrained] = field(default_factory=dict)
+    """target → the pods that stay on it, until they have been compared"""
+    changed_pods: dict[str, dict[str, str]] = field(default_factory=dict)
+    """target → what has happened to them"""
     availability: Measurements = field(default_factory=Measurements)
     neighbours: UnmanagedAddOns | None = None
     """third-party add-ons, which the run does not upgrade; None if they could not be listed"""
@@ -113,6 +119,7 @@ class JournalState:
             self.total_seconds += (at - self._last_at).total_seconds()
         self._last_at = at
         self.availability.take(event, at)
+        self.downtime.take(event, at)
         self._take_of_step(event, at)
         self._take_of_target(event)
         self._take_of_clients(event, at)
@@ -163,6 +170,12 @@ class JournalState:
             case journal_event.TargetSkipped():
                 self._leave(TargetId.parse(target))
                 self.skipped[target] = event.message
+            case journal_event.Undrained():
+                self.undrained[target] = event
+            case journal_event.PodsChanged():
+                self.changed_pods.setdefault(target, {}).update(event.pods)
+                if event.compared:
+                    self.undrained.pop(target, None)
 
     def _take_of_clients(self, event: journal_event.JournalEvent, at: datetime) -> None:
         """An event about an apply, a takeover, or what other clients have done."""
@@ -243,6 +256,10 @@ class JournalState:
         seconds = self._in_steps.pop(subject, 0.0)
         if seconds and between:  # time in the gate is left out: it does not predict how long the next target takes
             self.slowest[stage] = max(self.slowest.get(stage, 0.0), seconds)
+
+    def with_downtime(self, verdict: str = "") -> str:
+        """The verdict about the workloads, followed by the sentence about those that were down."""
+        return f"{verdict} {self.downtime.sentence(shared=self.shared)}".strip()
 
     def nodes_visited(self) -> frozenset[str]:
         """Names of all targets that the run has started, even if only in a harmless stage."""

@@ -137,6 +137,8 @@ class Run:
     """the stage that this apply has reached"""
     failed_units: set[str] = field(default_factory=set)
     """systemd units whose failure this apply has reported"""
+    clocks_ahead: Mapping[str, float] = field(default_factory=dict)
+    """as in Examined"""
     health: HealthReader = field(init=False)
     replicas: LastReplicas = field(init=False)
     node_list: SharedNodeList = field(init=False)

@@ -87,6 +87,7 @@ class Evictions:
         cordon would come back after every eviction.
         """
         pods = [pod for pod in await self._on_node.fresh() if must_move(pod)]
+        await self.context.replicas.health.note_drain(self.context.node.name, pods)
         if self._to_evict is None:
             self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
         left = [pod for pod in pods if pod["metadata"]["uid"] in self._to_evict]

@@ -1,0 +1,76 @@
+"""Finds the pods that were restarted or replaced on nodes whose kubelet was upgraded without a drain."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.pods import pod_name
+from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.planfile.ids import TargetId
+from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.traits import installs_kubelet
+from kubectl_upgrade.workloads.health import ADD_ONS, DAEMON_SET, POD, Health, Workload
+from kubectl_upgrade.workloads.node_record import NodeState, has_finished
+from kubectl_upgrade.workloads.replicas import replica
+
+# A container that ignores SIGTERM is restarted only after its grace period, which is 30 s by default.
+_RESTART_SECONDS = 35
+
+
+@dataclass(slots=True)
+class _Watched:
+    nodes: dict[str, tuple[journal_event.Undrained, float]] = field(default_factory=dict)
+    """node → its pods before, and when they were first compared"""
+
+
+async def record_undrained_pods(run: Run, stage_target: StageTarget, state: NodeState) -> None:
+    """Record the Ready pods of a node that the stage has not disrupted yet, if they stay on it."""
+    stage, now = stage_target.stage, run.world.clock.now().timestamp()
+    run.state(_Watched).nodes.pop(state.name, None)
+    is_upgraded = any(installs_kubelet(planned.step) for planned in stage.steps)
+    if stage.steps_of(DrainNode) or not is_upgraded or DAEMON_SET in state.health.unread:
+        return
+    pods = {}
+    for raw in state.pods:
+        pod = None if has_finished(raw) else replica(raw, now)
+        if pod and pod.ready and not pod.terminating and pod.workload.runs_pods:
+            pods[pod.uid] = pod_name(raw), pod.workload.kind, pod.workload.name, pod.restarts
+    since = int(now + run.clocks_ahead.get("", 0))
+    await run.history.record(journal_event.Undrained(str(stage_target), since=since, pods=pods))
+
+
+async def note_killed_pod(run: Run, subject: str, name: str) -> None:
+    """The kubelet has rejected or stopped a pod. Lists of the cluster lack it if it runs to completion."""
+    if subject in run.history.undrained and name not in run.history.changed_pods.get(subject, {}):
+        await run.history.record(journal_event.PodsChanged(subject, pods={name: "removed"}))
+
+
+async def compare_undrained_pods(run: Run, health: Health, done: Collection[str]) -> None:
+    """Compare nodes with this list of the cluster, until a restart can have shown.
+
+    `done`: the targets that were waiting for their first comparison when the list was requested.
+    """
+    history, watched, now = run.history, run.state(_Watched).nodes, run.world.clock.monotonic()
+    if POD in health.unread:
+        return
+    done = [subject for subject in sorted(done) if subject in history.undrained]
+    watched |= {TargetId.parse(subject).target: (history.undrained[subject], now) for subject in done}
+    restarts = {pod.uid: pod.restarts for name in health.instances if watched for pod in health.live(name)}
+    for node, (before, since) in list(watched.items()):
+        if now - since >= _RESTART_SECONDS:
+            watched.pop(node, None)
+        changes = dict(_changes(before, restarts, health))
+        if before.subject in done or not changes.keys() <= history.changed_pods.get(before.subject, {}).keys():
+            await history.record(journal_event.PodsChanged(before.subject, pods=changes, compared=True))
+
+
+def _changes(before: journal_event.Undrained, restarts: Mapping[str, int], health: Health) -> Iterator[tuple[str, str]]:
+    for uid, (name, kind, owner, earlier_restarts) in before.pods.items():
+        workload = Workload(kind, owner)
+        if restarts.get(uid, 0) > earlier_restarts:
+            yield name, "restarted"
+        elif uid not in restarts and workload not in ADD_ONS:
+            yield name, "replaced" if health.tally(workload).newest >= before.since else "removed"

@@ -1,0 +1,80 @@
+"""Which workloads had no Ready pod during a run, and for how long, according to its journal."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from math import inf
+from typing import TypeAlias
+
+from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.text import duration, some_of, visible
+
+DOWN = "Down during the run"
+# a start and an end in seconds since 1970. The end is infinite until it is known
+Span: TypeAlias = tuple[float, float]
+
+
+@dataclass(frozen=True, slots=True)
+class DownPeriod:
+    """A period without a Ready pod."""
+
+    since: datetime
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DownWorkload:
+    """An entry of `downtime` in `report -o json`."""
+
+    kind: str
+    name: str
+    seconds: float
+    ongoing: bool
+    """the run has not seen it Ready again"""
+    periods: list[DownPeriod]
+
+    def __str__(self) -> str:
+        return f"{self.name} {duration(self.seconds)}" + (" (not seen Ready again)" if self.ongoing else "")
+
+
+@dataclass(slots=True)
+class Downtime:
+    """Collects the entries about outages."""
+
+    outages: dict[tuple[str, str], list[Span]] = field(default_factory=dict)
+    """by kind and name"""
+    watched_until: float = 0
+    """the last entry of the last apply that has followed the workloads; 0 if none has"""
+    _is_watching: bool = False
+
+    def take(self, event: journal_event.JournalEvent, at: datetime) -> None:
+        """Update the state from any event of the journal."""
+        match event:
+            case journal_event.ApplyBegins():
+                self._is_watching = False
+            case journal_event.Outages():
+                self._is_watching = True
+                for kind, name, spans in event.workloads:
+                    self.outages[kind, name] = [(since, until or inf) for since, until in spans]
+        if self._is_watching:
+            self.watched_until = at.timestamp()
+
+    @property
+    def workloads(self) -> list[DownWorkload]:
+        """The longest outage comes first."""
+        down = []
+        for (kind, name), spans in sorted(self.outages.items()):
+            lengths = ((since, max(min(until, self.watched_until) - since, 0)) for since, until in spans)
+            periods = [DownPeriod(datetime.fromtimestamp(since, UTC), round(length, 1)) for since, length in lengths]
+            if periods:
+                seconds, ongoing = round(sum(period.seconds for period in periods), 1), spans[-1][1] == inf
+                down.append(
+                    DownWorkload(kind=kind, name=visible(name), seconds=seconds, ongoing=ongoing, periods=periods)
+                )
+        return sorted(down, key=lambda workload: -workload.seconds)
+
+    def sentence(self, *, shared: bool) -> str:
+        """Empty if nothing was down. `shared`: other clients have done a part of the run."""
+        names = some_of([*map(str, self.workloads)])
+        return names and f"{DOWN}{', as far as this client saw it' if shared else ''}: {names}."

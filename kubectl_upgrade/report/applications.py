@@ -1,0 +1,60 @@
+"""What happened to applications while a run lasted: their outages, and their pods on nodes that were not drained."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from kubectl_upgrade.model.downtime import DOWN, DownWorkload
+from kubectl_upgrade.model.text import duration, natural_sort_key, some_of, visible
+from kubectl_upgrade.planfile.ids import TargetId
+
+if TYPE_CHECKING:
+    from kubectl_upgrade.engine.run_state.history import JournalState
+
+
+@dataclass(frozen=True, slots=True)
+class ChangedPod:
+    """A pod on a node that was not drained."""
+
+    name: str
+    node: str
+    how: str
+    """`restarted`, `replaced` or `removed`"""
+
+
+@dataclass(frozen=True, slots=True)
+class UndrainedNodes:
+    """The nodes whose kubelet was upgraded without a drain, and whose pods were compared."""
+
+    nodes: list[str]
+    pods: list[ChangedPod]
+
+
+def undrained_nodes(past: JournalState) -> UndrainedNodes | None:
+    """None if there are none."""
+    stages = [(TargetId.parse(subject).target, pods) for subject, pods in past.changed_pods.items()]
+    changed = [ChangedPod(name, node, how) for node, pods in stages for name, how in sorted(pods.items())]
+    return UndrainedNodes(sorted({node for node, _ in stages}, key=natural_sort_key), changed) if stages else None
+
+
+def application_sections(
+    downtime: Sequence[DownWorkload] | None, undrained: UndrainedNodes | None
+) -> dict[str, list[str]]:
+    """Lines under their headings, for a report."""
+    down = [f"{workload.kind} {workload}: {_periods(workload)}" for workload in downtime or ()]
+    sections = {DOWN: down, **undrained_section(undrained)}
+    return {heading: [*map(visible, lines)] for heading, lines in sections.items() if lines}
+
+
+def undrained_section(undrained: UndrainedNodes | None) -> dict[str, list[str]]:
+    """A heading with its lines, or nothing."""
+    if undrained is None:
+        return {}
+    lines = [f"Pod {pod.name} on {pod.node} was {pod.how}" for pod in undrained.pods]
+    return {f"Upgraded without a drain ({some_of(undrained.nodes)})": lines or ["no pod was restarted or replaced"]}
+
+
+def _periods(workload: DownWorkload) -> str:
+    return some_of([f"{duration(period.seconds)} from {period.since:%H:%M:%S} UTC" for period in workload.periods])

@@ -1,0 +1,95 @@
+"""Kubelets that date the Ready condition, and a judge that measures outages from outside a simulated cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections import Counter
+from contextlib import asynccontextmanager
+
+from kubectl_upgrade.report.as_json import json_of
+from kubectl_upgrade.report.run_report import run_report_of
+from kubectl_upgrade.simulation.api_paths import PODS
+from tests.support.apps import timestamp
+
+_TICK = 0.25
+
+
+def set_ready(model, pod, *, ready):
+    """Report the pod's Ready condition with the time on its node."""
+    ahead = model.nodes[pod["spec"]["nodeName"]].health.clock_ahead
+    condition = {"type": "Ready", "status": str(ready), "lastTransitionTime": timestamp(model, -ahead)}
+    pod["status"] = {**pod["status"], "conditions": [condition]}
+
+
+def is_serving(pod):
+    """The condition `serving` of its endpoint, which does not depend on whether the pod is being deleted."""
+    conditions = pod["status"].get("conditions", ())
+    return any((condition["type"], condition["status"]) == ("Ready", "True") for condition in conditions)
+
+
+def date_conditions(model):
+    """From now on, kubelets say when a pod has become Ready."""
+    run_pod = model.workloads.run_pod
+
+    def date(pod):
+        if is_serving(pod):
+            set_ready(model, pod, ready=True)
+
+    def run_and_date(pod):
+        run_pod(pod)
+        date(pod)
+
+    model.workloads.run_pod = run_and_date
+    for pod in model.store.within(PODS):
+        date(pod)
+
+
+def restart_container(model, pod, seconds):
+    """The container exits now, and is Ready again after so many seconds."""
+    (container,) = pod["status"]["containerStatuses"]
+    last = {"terminated": {"startedAt": timestamp(model, 3600), "finishedAt": timestamp(model), "exitCode": 1}}
+    restarted = {**container, "restartCount": container.get("restartCount", 0) + 1, "lastState": last}
+    pod["status"] = {**pod["status"], "containerStatuses": [restarted]}
+    lose_readiness(model, pod, seconds)
+
+
+def lose_readiness(model, pod, seconds):
+    set_ready(model, pod, ready=False)
+    model.later(seconds, lambda: set_ready(model, pod, ready=True))
+
+
+@asynccontextmanager
+async def measuring_outages(model, *down_already):
+    """Yields the seconds for which each application's Service had no endpoint, by `namespace/label`."""
+    down = Counter()
+
+    def served():
+        pods = (pod["metadata"] for pod in model.store.within(PODS) if is_serving(pod))
+        return {f"{pod['namespace']}/{pod['labels']['k8s-app']}" for pod in pods if "k8s-app" in pod["labels"]}
+
+    async def sample(services):
+        while True:
+            down.update(dict.fromkeys(services - served(), _TICK))
+            await asyncio.sleep(_TICK)
+
+    task = asyncio.ensure_future(sample(served() | set(down_already)))
+    try:
+        yield down
+    finally:
+        task.cancel()
+
+
+def stored_report(operator):
+    """The report of the operator's last run, from the state directory."""
+    (runs,) = (operator.folder or operator.model.folder).runs.values()
+    return run_report_of(runs[-1].run, [json.loads(entry) for entry in runs[-1].entries])
+
+
+def report_data(operator):
+    """What `report -o json` prints."""
+    return json.loads(json_of(stored_report(operator)))
+
+
+def reported_outages(operator):
+    return {workload["name"]: workload["seconds"] for workload in report_data(operator)["downtime"]}
