@@ -19,10 +19,6 @@ cluster: {name: sample, from: v1.36.3, to: v1.36.8, uid: e57f8628-b39f-45ce-91d2
 preflight:
 - {check: package-holds, result: info, message: "held on every node: kubeadm, kubectl, kubelet; the packages are upgraded despite the hold, which is then restored"}
 - {check: quorum, result: warn, message: "the cluster has a single control plane, so the API is unavailable while etcd and the API server restart"}
-- check: upgrade-notes
-  result: warn
-  message: since v1.36.7 the kubelet does not start if an older kubelet assigned the last user ID range to a pod with hostUsers false
-  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating; https://github.com/kubernetes/kubernetes/pull/143214"
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -116,4 +112,4 @@ pools:
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGjjxLSKOAMYQZAHBKxAXBJXSSLjqBQZEDYNkRUBSNLCyWEqJOYLCMKVKQCVXjqVEPTzqGLHjFAXjzRxWHOGykQkHKMIKVOUGXZKKqBROJkQMPYQxYxQHkyFTTBLzHqBNAAABYBzUqUJAFBBKXZxDqBqBYQDQPKELGAEEXDEWqXWHxWFFTFzGMAMKPjqKAHYZKLYYEZzqEGAETUWUYUzJVKNPKQTNqGKAFMDJYyEHWjWWQqLGHkKZZPDjXLDHkSQSGWILyyZzxXDQMzSMDJGVkORkDWPMOxXUqPNzxWAyUIZFBERqkTLAGNDADIJGZOWASYjYXFxPHYGJUEyXBDVUqMAUZDSMVNQXOLACOFXHkKyTNNzDUMGTGWKRqUVyDICVHFUJLDUOHZWkMDAGOjBLDTADNWEKPLXRPXLXDYJjyXJIFCxUqCDPUZLKPYTTjkVIYyGzKODBRyZzNxAHYLPUAQUHPHyIDYFLkYDIMzZEGzWPRzQTjYXKxyY
+# PDqWHCJDGjjxKSKOIMYQZAHBVMQNQVYyqIGAWDUTzDMYEFKQKFYXjIWRXjAROFKVYDLFqyPBxxzVQRBzxLJzGyyzTWHPkYMLDMUDLWjCLqNTPBqQMkYFHFOAFHxBRzVCFkTAFXYCADAGSQVJSqICANEVEZyAqAVJYQAGRKZQWRUqUQEYZzXMOQjyxBTVNIBEjMCzkREQVMUJxqMHBCXNTqQQzPSGxUVIZjyDHABVRQqPGDTxkPINHQTqNYSYWCKxqMzBOTIWJHXNqTRPYqHHxSUWkRBLqDLyORQOVBzPALAFxLFIxBLQQJRLTFNYEkIQDAVBICTVDqDHkRKHjYIPUYNyITRKGDYLPEjyGKqFUBGSEjGTRAATGzNWFYBQxSVQxYAOjLFHEHTGHQDRAUqIjGUCVODOBTXUOVJXqRZjxZGMOHPKHCVYqCzLyQDZJXzQzMBqzqIHNOXqEGQZzkIxMyHAzNHWZYxGyU

@@ -30,7 +30,7 @@ def _section(rules: Rules) -> Iterator[str]:
     yield f"## {rules.minor}"
     if end := rules.end_of_life:
         yield f"End of life: {end.date} ([source]({end.source}))."
-    yield "\n".join(f"- {line}" for line in (*_needs(rules), *_changes(rules), *_removes(rules)))
+    yield "\n".join(f"- {line}" for line in (*_needs(rules), *_changes(rules), *_undrained(rules), *_removes(rules)))
 
 
 def _needs(rules: Rules) -> Iterator[str]:
@@ -84,12 +84,18 @@ def _changes(rules: Rules) -> Iterator[str]:
             f"With **cri-dockerd** up to at least {docker.last_affected.bare}, `kubectl exec` and `attach` fail unless "
             f"the feature gate `{docker.gate}` is off ([source]({docker.source}))."
         )
-    if rules.undrained.tested:
-        yield "`--no-drain` is allowed for the upgrade from the previous minor version."
     for patch in rules.bad_patches:
         yield f"**{patch.version}** has a known defect: {patch.why}; {patch.fix} ([source]({patch.source}))."
     for note in rules.notes:
         yield f"Since {note.since}, {note.what}: {note.fix} ([source]({note.source}))."
+
+
+def _undrained(rules: Rules) -> Iterator[str]:
+    if rules.undrained.tested:
+        yield "`--no-drain` is allowed for the upgrade from the previous minor version."
+    for hazard in rules.undrained.hazards:
+        releases = f"from {hazard.first} to {hazard.last}" if hazard.last else f"since {hazard.first}"
+        yield f"**Without a drain**, {releases}, {hazard.what}: {hazard.fix} ([source]({hazard.source}))."
 
 
 def _removes(rules: Rules) -> Iterator[str]:

@@ -152,6 +152,8 @@ _ALL = (
     nodes.left_out_workers,
     kubelets.node_capacity,
     undrained.undrained_hops,
+    undrained.undrained_pods,
+    undrained.pod_readmission,
     outages.only_worker,
     drains.cluster_autoscaler,
     drains.disruption_budgets,

@@ -220,6 +220,15 @@ class CheckContext:
         own = nodes_to_drain(chosen, None if self.drains_all else self.target) if self.drains else ()
         return (*own, *(node for node in nodes if node.name in self.replaced))
 
+    def upgraded_under_pods(self, nodes: Sequence[NodeObject]) -> tuple[NodeObject, ...]:
+        """The nodes that get a newer kubelet without a drain."""
+        if self.rollback or self.same_version:
+            return ()
+        others = self.left_out | self.machine_nodes | {node.name for node in self.drained(nodes)}
+        return tuple(
+            node for node in nodes if node.name not in others and not node.windows and node.kubelet < self.target
+        )
+
 
 def answering_nodes(facts: Facts) -> Iterator[tuple[NodeObject, HostFacts]]:
     """The nodes that were probed and responded. nodes-reachable reports the others."""

@@ -90,8 +90,8 @@ def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     Release notes begin with what you have to do before an upgrade. For example, kubeadm 1.36 no longer mounts the
     directory of flex volumes (https://github.com/kubernetes/kubernetes/pull/136423): if the controller manager still
-    looks there, volumes no longer attach. A note is a warning if flags, operating systems or nodes that are not
-    drained suggest that it concerns the cluster. It is informational if nothing shows which clusters it concerns.
+    looks there, volumes no longer attach. A note is a warning if flags, settings or operating systems suggest that it
+    concerns the cluster. It is informational if nothing shows which clusters it concerns.
     """
     for note in notes_between(facts.kubeadm_config.kubernetes_version, context.target):
         if not note.conditions or _concerns(note, facts, context):
@@ -100,9 +100,6 @@ def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
-    if note.undrained:
-        unaffected = context.machine_nodes | {node.name for node in context.drained(facts.nodes)}
-        return any(node.name not in unaffected for node in facts.nodes)
     if note.setting:
         return _has_setting(note, facts, context)
     if note.systems:

@@ -213,6 +213,48 @@ class SnapshotPodShape(TypedDict, total=False):
     status: _SnapshotPodStatus
 
 
+class _KeptContainer(_Probes, total=False):
+    name: str
+    restartPolicy: str
+    resources: dict[str, Any] | None
+    securityContext: dict[str, Any] | None
+
+
+class _KeptVolume(_Volume, total=False):
+    name: str
+    ephemeral: dict[str, Any] | None
+
+
+class _KeptPodSpec(TypedDict, total=False):
+    nodeName: str
+    nodeSelector: dict[str, str] | None
+    affinity: _Affinity | None
+    tolerations: list[_Toleration] | None
+    hostUsers: bool | None
+    securityContext: dict[str, Any] | None
+    containers: list[_KeptContainer]
+    initContainers: list[_KeptContainer] | None
+    volumes: list[_KeptVolume] | None
+
+
+class _NamedStatus(TypedDict, total=False):
+    name: str
+    state: _State
+
+
+class _KeptPodStatus(_PodStatus, total=False):
+    initContainerStatuses: list[_NamedStatus] | None
+    containerStatuses: list[_NamedStatus] | None
+
+
+class KeptPodShape(TypedDict, total=False):
+    """The fields of a pod that decide whether it survives a new kubelet."""
+
+    metadata: _Metadata
+    spec: _KeptPodSpec
+    status: _KeptPodStatus
+
+
 class _OwnerSpec(TypedDict, total=False):
     selector: dict[str, Any] | None
     replicas: int

@@ -22,6 +22,7 @@ from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
 from kubectl_upgrade.model.health import Health, LogLine
 from kubectl_upgrade.model.inventory import ReplacedObjects
+from kubectl_upgrade.model.kept_pods import KeptPod
 from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_as
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
@@ -83,6 +84,8 @@ class Facts:
     """read together with `pods`"""
     volumes: Maybe[VolumeAffinities] = field(default_factory=dict)
     """read if one of `pods` has a claim"""
+    kept_pods: Maybe[tuple[KeptPod, ...]] = ()
+    """read only for nodes whose kubelet is upgraded without a drain"""
     single_replicas: tuple[SingleReplica, ...] = ()
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED

@@ -68,6 +68,8 @@ class System:
     """what the running kube-proxy reports; `unknown` if it does not respond, and empty if none runs"""
     subordinate_ids: tuple[int, int] | None = None
     """the first ID that the kubelet may give to pods with `hostUsers: false`, and how many; None for its default"""
+    selinux: bool = False
+    """SELinux is enforcing or permissive"""
     dpkg: bool = True
     broken: tuple[str, ...] = ()
     """packages that are not properly installed: `kubelet half-configured`, or `kubelet installed-twice` with rpm"""

@@ -25,6 +25,7 @@ from kubectl_upgrade.facts.gather import (
 )
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
+from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pod_images import read_pod_images
 from kubectl_upgrade.model.download_index import VerifiedDownloads
@@ -96,8 +97,12 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
     if intermediate_error is None:
         facts = await with_dry_runs(world.cluster, facts, sorted((*intermediate_versions, choice.target)))
     context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
+    if context.replaced:
+        facts = await ask_for_drains(world, facts)
     facts, context = await _with_drains_for_settings(world, facts, context)
     facts, context, options = await _with_surge(world, facts, context, options)
+    kept_pods = await read_kept_pods(world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
+    facts = replace(facts, kept_pods=kept_pods)
     check_results = run_checks(facts, context, options.waived)
     why = [*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)]
     if options.skips_drains and context.replaced:
@@ -281,14 +286,27 @@ async def gather_for_upgrade(
     if not options.containerd:
         on_demand += ("containerd",)
     on_demand += tuple(also)
-    # without a target, pods are also read on nodes that the upgrade alone would not drain
-    target = None if options.maintenance else requested.version
+    target = _target_for_drains(config.kubernetes_version, requested, options)
     try:
         facts = await gather(world, probe_workers=probe_workers, target=target, config=config, on_demand=on_demand)
     except PreflightError:
         require_supported(config.kubernetes_version)  # before v1.24, the ConfigMap kubelet-config had another name
         raise
     return await _with_downloads(world, facts, downloads)
+
+
+def _target_for_drains(current: Version, requested: RequestedVersion, options: Options) -> Version | None:
+    """The version that decides whether the pods to evict are read; None to read them anyway. The newest patch of the
+    current minor drains what the current version would. A soak needs the pods too, to predict whether it tests any.
+    """
+    if options.maintenance:
+        return None
+    soaks = any(
+        limits.soak_seconds
+        for limits in (options.pool_options, *(pool.limits.pool_options for pool in options.label_pools))
+    )
+    is_patch = requested.minor_after(current).line == current.line
+    return requested.version or (current if is_patch and not soaks else None)
 
 
 def _refuse_other_downloads(world: World, options: Options) -> None:

@@ -1,10 +1,14 @@
-"""The nodes that `--no-drain` applies to, and its waiver."""
+"""The nodes that `--no-drain` applies to, its waiver, and when to suggest it."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from kubectl_upgrade.checks import CHECKS, CheckResult
+from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.checks.kubelets import shrinking_nodes
+from kubectl_upgrade.checks.undrained import undrained_hops
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.names import DRAIN
@@ -14,6 +18,9 @@ from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.workers import left_out_of
+
+# check → its result if a drain cannot finish, or takes a workload down
+_DRAIN_PROBLEMS = {"disruption-budgets": "blocker", "unmanaged-pods": "blocker", "only-worker": "warn"}
 
 
 def undrained_nodes(options: Options, facts: Facts) -> frozenset[str]:
@@ -44,3 +51,19 @@ def scoped_waivers(
         )
         if scoped.names_nodes and not options.same_version:
             yield scoped
+
+
+def no_drain_offer(facts: Facts, context: CheckContext, check_results: Sequence[CheckResult]) -> str:
+    """A sentence that suggests `--no-drain` if it is allowed and would resolve a finding; otherwise empty."""
+    checks = dict.fromkeys(entry.check for entry in check_results if _DRAIN_PROBLEMS.get(entry.check) == entry.result)
+    if not checks or context.drains_all or context.same_version:
+        return ""
+    facts = facts.without(context.left_out)
+    context = replace(context, undrained=frozenset(node.name for node in facts.linux) - context.machine_nodes)
+    resolved = [name for name in checks if not any(CHECKS[name].judge(facts, context))]
+    if not resolved or any(undrained_hops.judge(facts, context)) or shrinking_nodes(facts, context):
+        return ""
+    return (
+        f"`plan --no-drain --waive-until DATE` is one way to resolve {' and '.join(resolved)}: it leaves the pods "
+        "running, but Kubernetes does not support that, and the new kubelet may restart or fail them"
+    )

@@ -18,6 +18,8 @@ etcd:
 
 undrained:
   tested: true
+  # until the feature gate ChangeContainerStatusOnKubeletRestart was turned off in v1.35
+  resetsReadiness: true
 
 images:
 - first: 1.34.0

@@ -7,6 +7,19 @@ endOfLife: {date: "2027-02-28", source: "https://kubernetes.io/releases/1.35/"}
 
 undrained:
   tested: true
+  hazards:
+  - pods: sidecar-with-startup-probe
+    first: 1.35.0
+    last: 1.35.3
+    what: a restarted kubelet no longer restarts the crashed containers of a pod whose sidecar has a startupProbe
+    fix: upgrade to v1.35.4 or later instead, or recreate the pods after the upgrade
+    source: https://github.com/kubernetes/kubernetes/pull/137885
+  - pods: awaiting-user-namespace
+    first: 1.35.11
+    once: true
+    what: the kubelet does not start if an older one has assigned the last user ID range to a pod with hostUsers false
+    fix: "delete the pods with hostUsers: false that are stuck in ContainerCreating"
+    source: https://github.com/kubernetes/kubernetes/pull/143215
 
 images:
 - first: 1.35.0
@@ -35,13 +48,6 @@ kernel:
   source: https://github.com/kubernetes/kubernetes/pull/131919
 
 lastId: {since: 1.35.11, source: "https://github.com/kubernetes/kubernetes/pull/143215"}
-
-notes:
-- since: 1.35.11
-  what: the kubelet does not start if an older kubelet assigned the last user ID range to a pod with hostUsers false
-  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating"
-  undrained: true
-  source: https://github.com/kubernetes/kubernetes/pull/143215
 
 badPatches:
 - version: v1.35.0

@@ -5,6 +5,13 @@ endOfLife: {date: "2027-06-28", source: "https://kubernetes.io/releases/1.36/"}
 
 undrained:
   tested: true
+  hazards:
+  - pods: awaiting-user-namespace
+    first: 1.36.7
+    once: true
+    what: the kubelet does not start if an older one has assigned the last user ID range to a pod with hostUsers false
+    fix: "delete the pods with hostUsers: false that are stuck in ContainerCreating"
+    source: https://github.com/kubernetes/kubernetes/pull/143214
 
 images:
 - first: 1.36.0
@@ -43,11 +50,6 @@ notes:
   source: https://github.com/kubernetes/kubernetes/pull/136423
   component: kube-controller-manager
   flag: flex-volume-plugin-dir
-- since: 1.36.7
-  what: the kubelet does not start if an older kubelet assigned the last user ID range to a pod with hostUsers false
-  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating"
-  undrained: true
-  source: https://github.com/kubernetes/kubernetes/pull/143214
 
 # feature gates that v1.35.4 has and v1.36.5 has not (pkg/features and the modules under staging/)
 removedGates:

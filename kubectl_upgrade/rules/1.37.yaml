@@ -21,6 +21,19 @@ etcd:
 
 undrained:
   tested: true
+  hazards:
+  - pods: selinux-volume
+    first: 1.37.0
+    once: true
+    what: the kubelet mounts volumes with the pod's SELinux label, and may unmount those that a running pod has without it
+    fix: "drain the nodes, or set seLinuxChangePolicy: Recursive in the pods; CSI drivers without seLinuxMount are not affected"
+    source: https://github.com/kubernetes/kubernetes/blob/v1.37.3/pkg/kubelet/volumemanager/cache/desired_state_of_world.go#L535
+  - pods: awaiting-user-namespace
+    first: 1.37.3
+    once: true
+    what: the kubelet does not start if an older one has assigned the last user ID range to a pod with hostUsers false
+    fix: "delete the pods with hostUsers: false that are stuck in ContainerCreating"
+    source: https://github.com/kubernetes/kubernetes/pull/143213
 
 images:
 - first: 1.37.0
@@ -66,11 +79,6 @@ notes:
   setting: memoryThrottlingFactor
   unlessGate: MemoryQoS
   source: https://github.com/kubernetes/kubernetes/pull/140007
-- since: 1.37.3
-  what: the kubelet does not start if an older kubelet assigned the last user ID range to a pod with hostUsers false
-  fix: "delete pods with hostUsers: false that are stuck in ContainerCreating"
-  undrained: true
-  source: https://github.com/kubernetes/kubernetes/pull/143213
 
 nextProxyDefault: {mode: nftables, since: "1.40", source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kube-proxy/app/server_linux.go#L140"}
 

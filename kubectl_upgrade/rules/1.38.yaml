@@ -6,6 +6,13 @@ endOfLife: {date: "2028-02-28", source: "https://kubernetes.io/releases/1.38/"}
 
 undrained:
   tested: true
+  hazards:
+  - pods: awaiting-user-namespace
+    first: 1.38.0
+    once: true
+    what: the kubelet does not start if an older one has assigned the last user ID range to a pod with hostUsers false
+    fix: "delete the pods with hostUsers: false that are stuck in ContainerCreating"
+    source: https://github.com/kubernetes/kubernetes/pull/141345
 
 images:
 - first: 1.38.0

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules.rule_types import BadPatch, ImagesRule, KubeletConversion, Note, Rules
+from kubectl_upgrade.rules.rule_types import BadPatch, Hazard, ImagesRule, KubeletConversion, Note, Rules
 
 T = TypeVar("T")
 
@@ -87,6 +87,18 @@ def may_skip_drain(kubelet: Version, to: Version) -> bool:
     """Whether `--no-drain` allows this change of a kubelet: within a minor, or a tested upgrade to the next one."""
     rules = rules_for(to)
     return kubelet.line == to.line or (to.minors_above(kubelet) == 1 and rules is not None and rules.undrained.tested)
+
+
+def hazards_between(kubelet: Version, to: Version) -> tuple[Hazard, ...]:
+    """What can happen to running pods when their kubelet is replaced with a newer one."""
+
+    def hazards_of(version: Version) -> list[Hazard]:
+        rules = rules_for(version)
+        hazards = rules.undrained.hazards if rules else ()
+        return [hazard for hazard in hazards if hazard.first <= version <= (hazard.last or version)]
+
+    known = {hazard.pods for hazard in hazards_of(kubelet)}
+    return tuple(hazard for hazard in hazards_of(to) if not (hazard.once and hazard.pods in known))
 
 
 def notes_between(current: Version, target: Version) -> tuple[Note, ...]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Annotated, Literal, TypeAlias, TypeVar
 
+from kubectl_upgrade.model.kept_pods import PodTrait
 from kubectl_upgrade.model.kubeadm_config import SECTIONS
 from kubectl_upgrade.model.types import Date, EtcdTag, OneOf, Pattern, Size
 from kubectl_upgrade.model.versions import Version
@@ -222,13 +223,11 @@ class Note:
     """the note concerns only clusters whose kubelets have this setting; with any value if none is given"""
     unless_gate: Name = ""
     """with `setting`: a kubelet that sets this feature gate is not concerned, because only its default changes"""
-    undrained: bool = False
-    """the note concerns only nodes that are not drained before their kubelet changes"""
 
     @property
     def conditions(self) -> int:
         """How many conditions limit the clusters that it concerns."""
-        return sum(map(bool, (self.flag, self.systems, self.setting, self.undrained)))
+        return sum(map(bool, (self.flag, self.systems, self.setting)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -265,11 +264,28 @@ class KubeletConversion:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Hazard:
+    """What the kubelets of some releases of this minor do to running pods that they take over."""
+
+    pods: PodTrait
+    first: Release
+    last: Release | None = None
+    once: bool = False
+    """it does not happen if the previous kubelet had the same behavior"""
+    what: Words
+    fix: Words
+    source: Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class UndrainedRules:
     """What happens to running pods when a kubelet of this minor takes them over."""
 
     tested: bool = False
     """they have survived an upgrade from the previous minor on a real cluster, so `--no-drain` allows that hop"""
+    resets_readiness: bool = False
+    """pods with a readiness or startup probe are not Ready until it has run again"""
+    hazards: Some[Hazard] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -416,15 +416,6 @@ def test_upgrade_notes_are_shown_only_where_they_apply() -> None:
     assert findings_of(replace(facts, kubelet_values={"eventRecordQPS": "50"}), "upgrade-notes", "v1.37.3") == []
 
 
-@pytest.mark.parametrize(
-    ("cluster", "target", "warns"),
-    [("v1.35.10", "v1.35.12", 1), ("v1.35.11", "v1.35.12", 0), ("v1.35.9", "v1.35.10", 0), ("v1.36.6", "v1.37.3", 0)],
-)
-def test_a_patch_that_needs_a_drain_is_reported(cluster: str, target: str, warns: int) -> None:
-    found = findings_of(sample_facts(version=cluster), "upgrade-notes", target)
-    assert ["older kubelet" in finding.message for finding in found] == [True] * warns
-
-
 @pytest.mark.parametrize("flag", ["oidc-issuer-url", "authentication-config"])
 def test_a_cluster_with_oidc_is_warned_about_long_rsa_keys(flag: str) -> None:
     facts = sample_facts(version="v1.37.3")

@@ -4,8 +4,10 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.operations.plan import plan_rollback
+from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
@@ -40,6 +42,13 @@ async def test_pods_stay_and_every_node_is_tested(to, hops):
     assert sorted(ran(operator, "take-pod-baseline")) == ["cp1", "w1", "w2"]
     assert ran(operator, "try-pod") == ["cp1", "w1", "w2"] * hops
     assert await leftovers(operator.model) == []
+
+
+async def test_prepare_starts_a_pod_on_the_control_plane():
+    operator = Operator(sample(1, 0, FROM))
+    plan = await operator.plan(NEXT, OPTIONS)
+    await Preparation(world=operator.world(), plan=plan, watch=lambda _: None, stop=Stop()).prepare()
+    assert ran(operator, "take-pod-baseline") == ["cp1"]
 
 
 async def test_a_single_node_on_which_no_new_pod_starts_stops_the_run():
@@ -83,3 +92,15 @@ async def test_a_rollback_drains():
     await operator.apply(await operator.plan(NEXT, OPTIONS))
     rollback = (await plan_rollback(operator.world(), Options())).plan
     assert sorted(nodes_with(rollback, DrainNode)) == ["cp1", "w1"]
+
+
+@pytest.mark.slow
+async def test_abort_after_the_test_pod_of_a_control_plane_has_failed():
+    operator = Operator(sample(1, 1, FROM))
+    faults = operator.model.nodes["cp1"].pod_network_faults
+    when_step_ends(operator, "cp1", "replace-control-plane", lambda: faults.update(pod="no CNI plugin"))
+    with pytest.raises(StepError):
+        await operator.apply(await operator.plan(NEXT, OPTIONS))
+    await operator.abort()
+    assert ran(operator, "replace-kubelet") == []
+    assert await leftovers(operator.model) == []

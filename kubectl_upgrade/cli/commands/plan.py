@@ -89,10 +89,13 @@ def plan(
         from kubectl_upgrade.checks import blockers
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
+        from kubectl_upgrade.planner.undrained import no_drain_offer
         from kubectl_upgrade.report.estimate import estimate
 
         print_choices(checked)
         print_check_results(checked.check_results)
+        if offer := no_drain_offer(checked.facts, checked.context, checked.check_results):
+            notify(f"note: {offer}")
         made = usable_plan(checked)
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")

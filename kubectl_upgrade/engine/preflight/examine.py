@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.checks.base import Finding, systems
@@ -21,6 +22,7 @@ from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -111,7 +113,10 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         if plan.managed and plan.hops:
             facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
     notes += check_workers_without_uploads(plan, facts, drifts, is_resumed=bool(comparison.run))
-    check_results = run_checks(facts, context_of_plan(plan, facts, comparison.run), waived)
+    context = context_of_plan(plan, facts, comparison.run)
+    read_pods = partial(read_kept_pods, world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
+    facts = replace(facts, kept_pods=await retry_api(world.clock, read_pods, PREFLIGHT_RETRY_SECONDS))
+    check_results = run_checks(facts, context, waived)
     blocking = _blocking(check_results, facts, comparison.half_done)
     if blocking:
         message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(_each_once(blocking))}"

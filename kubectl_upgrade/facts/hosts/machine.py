@@ -84,6 +84,7 @@ def system(lines: Lines) -> System:
         kubelet_seconds=int(since[0]) if since else None,
         kube_proxy_mode="".join(lines.all("kube-proxy-mode")),
         subordinate_ids=next(map(_range, lines.all("subordinate-ids")), None),
+        selinux=bool(lines.all("selinux")),
         dpkg=lines.yes("dpkg"),
         broken=lines.all("broken"),
         locks=tuple(map(_lock, lines.all("lock"))),

@@ -125,6 +125,7 @@ fi
 free_space /var/lib/upgrade-cp $programs "$(image_directory)" /etc/kubernetes/tmp /var/backups/upgrade-cp
 sed '1d; s/[[:space:]].*//; s/^/swap /' /proc/swaps 2>/dev/null
 subordinate_ids
+[ ! -e /sys/fs/selinux/enforce ] || echo "selinux enabled"
 units
 if mode=$(kube_proxy_mode); then echo "kube-proxy-mode $mode"; fi
 # locks first: packages look broken while the holder of a lock installs them

@@ -1,0 +1,25 @@
+"""Pods that keep running while their kubelet is replaced, and what about them the new kubelet may get wrong."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple, TypeAlias
+
+PodTrait: TypeAlias = Literal[
+    "unmatched-node",
+    "untolerated-taint",
+    "stopped-container-with-devices",
+    "sidecar-with-startup-probe",
+    "awaiting-user-namespace",
+    "selinux-volume",
+    "csi-volume",
+    "probes",
+]
+
+
+class KeptPod(NamedTuple):
+    """A pod with at least one of these traits."""
+
+    name: str
+    """`namespace/name`"""
+    node: str
+    traits: tuple[PodTrait, ...]
