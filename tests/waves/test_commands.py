@@ -177,3 +177,15 @@ def test_one_confirmation_covers_the_wave(fleet, answer, code):
     assert (done.returncode, bool(_actions(fleet))) == (code, code == 0)
     assert done.stderr.count("Type `yes`") == 1
     assert "upgrade v1.34.4 -> v1.35.4 (a, b)" in done.stderr
+
+
+@pytest.mark.slow
+def test_finished_and_failed_clusters_say_what_was_down(fleet):
+    sites = [fleet.add("a"), fleet.add("b")]
+    sites[1].model.faults.add(Fault(kind="action-fails", action="replace-control-plane"))
+    applied = fleet.run("apply", fleet.plans, "--campaign=c", "--yes", "--progress=json")
+    clusters = json.loads(applied.stdout.splitlines()[-1])["clusters"]
+    assert [cluster["state"] for cluster in clusters] == ["done", "failed"]
+    assert all("Down during the run: kube-system/coredns" in cluster["health"] for cluster in clusters)
+    status = json.loads(fleet.run("status", fleet.plans, "-o", "json").stdout)
+    assert status["clusters"][0]["health"] == clusters[0]["health"]
