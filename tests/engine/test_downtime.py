@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import pytest
 
+from bench.api_load import cluster_of_teams
 from kubectl_upgrade.cli.terminal.output import error_lines
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.engine.run_state.run import Limits
@@ -291,3 +292,12 @@ async def test_a_workload_is_down_while_its_controller_cannot_create_the_replace
     measured, _ = await upgrade(operator)
     assert measured["shop/solo"] > 120
     assert_agrees(operator, measured, "shop/db", "shop/solo")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("replicas", [1, 2])
+async def test_many_workloads_on_workers_that_are_drained_together(replicas):
+    operator = Operator(cluster_of_teams(8, replicas, namespaces=3, pods_per_worker=4))
+    measured, _ = await upgrade(operator, max_unavailable="3")
+    single = [f"team{number % 3}/app{number}" for number in range(32) if replicas == 1]
+    assert_agrees(operator, measured, *single)
