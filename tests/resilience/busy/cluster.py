@@ -100,7 +100,7 @@ class BusyCluster:
         model, nodes = self.model, self.random.choices(self.workers, k=3)
         add_stateful_set(model, "orders-db", nodes[0], pod=local_volume(model, "orders", nodes[0]))
         add_ons.with_local_volume(model, "files", nodes[1])
-        add_stateful_set(model, "cache", nodes[2], nodes[2], pod=pinned(nodes[2]))
+        add_stateful_set(model, "sessions", nodes[2], nodes[2], pod=pinned(nodes[2]))
 
     def _restart_containers(self, node):
         """After a reboot, the kubelet counts a restart for each container that was running."""
