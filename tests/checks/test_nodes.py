@@ -12,6 +12,7 @@ from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.facts import Facts, Kubelet
 from kubectl_upgrade.model.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.placement import Taint
 from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -241,7 +242,7 @@ def labelled(model: ModelCluster) -> ModelCluster:
         ({}, "v1.35.12", True),
         ({}, "v1.36.8", False),
         ({"cordoned": True}, "v1.35.12", False),
-        ({"tainted": True}, "v1.35.12", False),
+        ({"taints": (Taint("os", "NoSchedule"),)}, "v1.35.12", False),
     ],
 )
 def test_kubeadms_job_may_run_on_windows(changes: dict[str, Any], target: str, *, warns: bool) -> None:
@@ -287,7 +288,7 @@ async def test_a_windows_worker_is_neither_asked_nor_planned_nor_reported_as_new
 
 def test_a_windows_worker_that_falls_too_far_behind_is_reported_with_the_hop() -> None:
     def warnings(version: str, target: str) -> list[Any]:
-        facts = sample_facts(version=version, nodes={"w1": {"labels": LABELS, "tainted": True}})
+        facts = sample_facts(version=version, nodes={"w1": {"labels": LABELS, "taints": (Taint("os", "NoSchedule"),)}})
         return [finding for finding in findings_of(facts, "windows-workers", target) if finding.level is Level.WARN]
 
     (finding,) = warnings("v1.34.4", "v1.38.0")

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.review import review
-from tests.support import harm
+from tests.support import golden, harm
 from tests.support.drains import options, small
 from tests.support.health_gate import pods_of
 from tests.support.workloads import add_job, add_stateful_set, fewest_ready, local_volume, pinned, remove_taints
@@ -60,5 +60,6 @@ async def test_the_row_says_what_is_unknown():
     operator = small_site()
     operator.model.denied.add("list persistentvolumes")
     plan = await operator.plan(options=options())
-    assert row(plan).endswith("unknown for those with local volumes: PersistentVolumes could not be listed")
-    assert row(replace(plan, applications=None)).startswith("unknown: this plan does not record them")
+    assert "shop/db" not in plan.applications.down
+    golden.check(row(plan), "unknown", "PersistentVolumes")
+    golden.check(row(replace(plan, applications=None)), "unknown", "prepare")

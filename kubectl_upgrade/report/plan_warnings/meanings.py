@@ -12,6 +12,7 @@ MEANINGS = {
     "short-timeout": "A timeout is under a minute.",
     "objects-lost": "A rollback has `--may-lose`, or a repair restores etcd.",
     "settings-lost": "kubeadm overwrites your settings.",
+    "empty-soak/POOL": "The pool's canaries are likely to run no application during their soak.",
     "outdated-finding/CHECK": "A finding says that the plan takes care of a problem, but the step for that was "
     "removed.",
     "removed/NAME": "A step, `canary`, `pause`, `soakSeconds`, `window` or `drainLimitSeconds` is missing.",
