@@ -1,10 +1,11 @@
-"""The hops to v1.35 and v1.36, and their rollbacks. test_rollback_single.py has the hop to v1.37."""
+"""The hops to v1.35 and v1.36, their rollbacks, and --no-drain. test_rollback_single.py has the hop to v1.37."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.e2e.support.hops import hops_to, upgrade_and_roll_back
+from tests.e2e.support.hops import hop_cluster, hops_to, upgrade_and_roll_back
+from tests.e2e.support.running_pods import upgrade_under_running_pods
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
@@ -17,3 +18,9 @@ SCENARIO = {
 @hops_to(35, 36)
 def test_a_release_is_upgraded_and_rolled_back(old, new, tmp_path):
     upgrade_and_roll_back(old, new, tmp_path)
+
+
+@hops_to(35, 36)
+def test_pods_keep_running_without_a_drain(old, new, tmp_path):
+    with hop_cluster(old, new) as cluster:
+        upgrade_under_running_pods(cluster, tmp_path)

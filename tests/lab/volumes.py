@@ -30,16 +30,19 @@ def install_csi_driver(lab: Lab) -> None:
     registry.push(images.image(lab.cache, "csi-driver", "lab", images.Content("/csi-driver", {"csi-driver": binary})))
     driver = {"metadata": {"name": CSI_DRIVER}, "spec": {"attachRequired": False}}
     lab.api.must("POST", "/apis/storage.k8s.io/v1/csidrivers", driver)
-    container = {
-        "name": "driver",
-        "image": f"{images.SOURCE_REGISTRY}csi-driver:lab",
-        "args": [CSI_DRIVER, "$(NODE)"],
+    image = f"{images.SOURCE_REGISTRY}csi-driver:lab"
+    mount = {"name": "kubelet", "mountPath": "/var/lib/kubelet"}
+    plugin = {
+        "name": "plugin",
+        "image": image,
+        "args": ["plugin", CSI_DRIVER, "$(NODE)"],
         "env": [{"name": "NODE", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
         "securityContext": {"privileged": True},
-        "volumeMounts": [{"name": "kubelet", "mountPath": "/var/lib/kubelet", "mountPropagation": "Bidirectional"}],
+        "volumeMounts": [{**mount, "mountPropagation": "Bidirectional"}],
     }
+    registrar = {"name": "registrar", "image": image, "args": ["registrar", CSI_DRIVER], "volumeMounts": [mount]}
     pod = {
-        "containers": [container],
+        "containers": [plugin, registrar],
         "tolerations": [{"operator": "Exists"}],
         "volumes": [{"name": "kubelet", "hostPath": {"path": "/var/lib/kubelet"}}],
     }

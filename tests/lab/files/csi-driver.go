@@ -1,5 +1,5 @@
-// A minimal CSI node plugin that registers itself with the kubelet. It stages each volume as a tmpfs, so the data is
-// gone when the kubelet unstages it, and publishes it as a bind mount. Its arguments are its name and the node's name.
+// A minimal CSI driver. `plugin NAME NODE` is its node plugin, which stages each volume as a tmpfs, so the data is gone
+// when the kubelet unstages it, and publishes it as a bind mount. `registrar NAME` registers it with the kubelet.
 // https://github.com/container-storage-interface/spec/blob/master/spec.md
 package main
 
@@ -35,8 +35,8 @@ func (d *driver) GetInfo(context.Context, *registration.InfoRequest) (*registrat
 
 func (d *driver) NotifyRegistrationStatus(_ context.Context, status *registration.RegistrationStatus) (*registration.RegistrationStatusResponse, error) {
 	if !status.PluginRegistered {
-		// node-driver-registrar exits in this case. The kubelet retries by itself, so this driver keeps running.
-		log.Printf("registration failed: %s", status.Error)
+		// Like node-driver-registrar. Older kubelets try again only when the restarted container has a new socket.
+		log.Fatalf("registration failed: %s", status.Error)
 	}
 	return &registration.RegistrationStatusResponse{}, nil
 }
@@ -133,14 +133,18 @@ func serve(server *grpc.Server, socket string) {
 }
 
 func main() {
-	name := os.Args[1]
-	d := &driver{name: name, node: os.Args[2], socket: "/var/lib/kubelet/plugins/" + name + "/csi.sock"}
+	role, name := os.Args[1], os.Args[2]
+	d := &driver{name: name, socket: "/var/lib/kubelet/plugins/" + name + "/csi.sock"}
 	server := grpc.NewServer(grpc.UnaryInterceptor(logged))
-	csi.RegisterIdentityServer(server, d)
-	csi.RegisterNodeServer(server, d)
-	registration.RegisterRegistrationServer(server, d)
-	serve(server, d.socket)
-	serve(server, "/var/lib/kubelet/plugins_registry/"+name+"-reg.sock")
+	if role == "registrar" {
+		registration.RegisterRegistrationServer(server, d)
+		serve(server, "/var/lib/kubelet/plugins_registry/"+name+"-reg.sock")
+	} else {
+		d.node = os.Args[3]
+		csi.RegisterIdentityServer(server, d)
+		csi.RegisterNodeServer(server, d)
+		serve(server, d.socket)
+	}
 
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
