@@ -81,7 +81,7 @@ class BusyCluster:
         self.repairs_are_announced = False
         """whatever deletes broken Nodes records the same Event as for a scale-down"""
         self.events_have_expired = False
-        self.runners, self.outages = [], []
+        self.runners, self.outages, self.pinned_nodes = [], [], ()
 
     def install_apps(self):
         sizes = [self.random.choice((1, 1, 2, 3, 4)) for _ in range(8)]
@@ -98,6 +98,7 @@ class BusyCluster:
     def _install_pinned_workloads(self):
         """Workloads that cannot move: with a local volume, with a node selector, and with both replicas on one node."""
         model, nodes = self.model, self.random.choices(self.workers, k=3)
+        self.pinned_nodes = nodes
         add_stateful_set(model, "orders-db", nodes[0], pod=local_volume(model, "orders", nodes[0]))
         add_ons.with_local_volume(model, "files", nodes[1])
         add_stateful_set(model, "sessions", nodes[2], nodes[2], pod=pinned(nodes[2]))

@@ -178,9 +178,9 @@ def slow_namespace_deletion(busy):
 
 
 def _remove(busy, name, how):
-    """Spares the canary: a plan that has lost it has tested nothing, which is a reason to stop."""
-    is_canary = busy.has_canary and name == busy.workers[0]
-    if name in busy.model.nodes and len(busy.removed) < 2 and not busy.setup.add_ons and not is_canary:
+    """Spares the canary, and the nodes of workloads that cannot move. The loss of either is a reason to stop."""
+    is_needed = (busy.has_canary and name == busy.workers[0]) or name in busy.pinned_nodes
+    if name in busy.model.nodes and len(busy.removed) < 2 and not busy.setup.add_ons and not is_needed:
         busy.removed.add(name)
         how(busy.model, name)
 
