@@ -177,6 +177,8 @@ def _api(plan: Plan) -> str:
 
 def _applications(plan: Plan) -> str:
     if not (plan.steps_of(DrainNode) or plan.managed):
+        if plan.waives_all_drains:
+            return "unknown: no node is drained, but a kubelet of another minor version may restart their pods"
         return "keep running: no node is drained"
     expected = plan.applications
     if expected is None:

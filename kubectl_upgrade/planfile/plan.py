@@ -45,13 +45,13 @@ from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.containerd import InstallContainerd
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.restart import OneRestart
-from kubectl_upgrade.steps.traits import Trait, needs_drain, restarts_machine
+from kubectl_upgrade.steps.traits import Trait, changes_kubelet, needs_drain, restarts_machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.steps.uploads import UploadFiles
 
@@ -357,6 +357,17 @@ class Stage:
     def changes_targets(self) -> bool:
         """Whether the stage does more than download, back up, test and wait."""
         return not all(planned.step.NON_DISRUPTIVE or planned.step.WAITS for planned in self.steps)
+
+    @property
+    def changes_kubelet_undrained(self) -> bool:
+        """Whether pods are on the node while a step changes its kubelet."""
+        is_drained = False
+        for step in (planned.step for planned in self.steps):
+            if isinstance(step, DrainNode | UncordonNode):
+                is_drained = isinstance(step, DrainNode)
+            elif changes_kubelet(step) and not is_drained:
+                return True
+        return False
 
     @property
     def may_reboot(self) -> bool:

@@ -9,9 +9,7 @@ from kubectl_upgrade.model.inventory import Pool
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
-from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, Target, WholeCluster, Worker
-from kubectl_upgrade.steps.traits import changes_kubelet
 
 # targets whose nodes are replaced by controllers in the cluster
 MANAGED = frozenset({"machineDeployments", "clusterTopologies"})
@@ -133,15 +131,12 @@ def _moved(plan: Plan, hop: Hop) -> frozenset[str]:
 
 
 def upgraded_undrained(plan: Plan) -> tuple[str, ...]:
-    """The nodes that `--no-drain` applies to. One to whose stages the user has added a drain does not count."""
+    """The nodes that `--no-drain` applies to. One whose kubelet the user has put behind a drain does not count."""
     waived = plan.undrained
     if not waived:
         return ()
     names = (
-        target.name
-        for _, stage, targets in stages_of(plan)
-        if stage.has(changes_kubelet) and not stage.steps_of(DrainNode)
-        for target in targets
+        target.name for _, stage, targets in stages_of(plan) if stage.changes_kubelet_undrained for target in targets
     )
     return tuple(dict.fromkeys(name for name in names if name in waived))
 

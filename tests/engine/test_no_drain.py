@@ -8,10 +8,13 @@ from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.operations.prepare import Preparation
+from kubectl_upgrade.planfile.plan import planned_steps
+from kubectl_upgrade.planfile.targets import upgraded_undrained
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.report.review import review
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from tests.support.no_drain import NO_DRAIN, nodes_with
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_ends
 from tests.support.surge import add_deployment
@@ -104,3 +107,18 @@ async def test_abort_after_the_test_pod_of_a_control_plane_has_failed():
     await operator.abort()
     assert ran(operator, "replace-kubelet") == []
     assert await leftovers(operator.model) == []
+
+
+async def test_a_drain_after_the_new_kubelet_does_not_hide_that_pods_are_running():
+    def with_late_drain(stage):
+        if not stage.changes_kubelet_undrained:
+            return stage
+        *steps, unmark = stage.steps
+        return replace(stage, steps=(*steps, *planned_steps(DrainNode(), UncordonNode()), unmark))
+
+    plan = await Operator(sample(1, 2, FROM)).plan(NEXT, OPTIONS)
+    (hop,) = plan.hops
+    edited = replace(plan, hops=(replace(hop, stages=tuple(map(with_late_drain, hop.stages))),))
+    assert len(edited.steps_of(DrainNode)) == 2
+    assert upgraded_undrained(edited) == ("cp1", "w1", "w2")
+    assert "waiver/drain" in [warning.name for warning in review(edited).warnings]

@@ -10,7 +10,6 @@ from kubectl_upgrade.facts.pods import pod_name
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.traits import installs_kubelet
 from kubectl_upgrade.workloads.health import ADD_ONS, DAEMON_SET, POD, Health, Workload
 from kubectl_upgrade.workloads.node_record import NodeState, has_finished
@@ -30,8 +29,7 @@ async def record_undrained_pods(run: Run, stage_target: StageTarget, state: Node
     """Record the Ready pods of a node that the stage has not disrupted yet, if they stay on it."""
     stage, now = stage_target.stage, run.world.clock.now().timestamp()
     run.state(_Watched).nodes.pop(state.name, None)
-    is_upgraded = any(installs_kubelet(planned.step) for planned in stage.steps)
-    if stage.steps_of(DrainNode) or not is_upgraded or DAEMON_SET in state.health.unread:
+    if not (stage.has(installs_kubelet) and stage.changes_kubelet_undrained) or DAEMON_SET in state.health.unread:
         return
     pods = {}
     for raw in state.pods:
