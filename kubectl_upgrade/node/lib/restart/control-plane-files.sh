@@ -39,9 +39,10 @@ control_plane_sources() {
     proxy_variables | sha256sum
 }
 
-# Print what identifies the staged files. Any write to one changes its ctime.
+# Print what identifies the staged files, and an input that staging may create. Any write to a file changes its ctime.
 staged_files_state() {
     local path
+    cat /var/lib/kubelet/instance-config.yaml 2>/dev/null
     exchanged_paths | while IFS= read -r path; do stat -c '%n %s %z' "$(staged_path "$path")" 2>&1; done
 }
 
