@@ -96,10 +96,13 @@ def blocking_operator(mine: Collection[Pdb], theirs: Collection[Pdb]) -> Pdb | N
 
 def may_wait_for_other_pods(pdb: Pdb, on_node: Collection[Pdb]) -> bool:
     """Whether an operator may keep this PodDisruptionBudget until other pods have left the node, as Longhorn does until
-    its volumes are detached. `on_node`: the PDBs that hold the node's pods. An operator that creates PDBs without an
-    ownerReference may also have created the others in its namespace, such as Longhorn's for its CSI sidecars.
+    its volumes are detached. One that only lacks healthy pods is no such signal.
+
+    `on_node`: the PDBs that hold the node's pods. An operator that creates PDBs without an ownerReference may also have
+    created the others in its namespace, such as Longhorn's for its CSI sidecars.
     """
-    return bool(pdb.owner) or any(other.pod_kind and other.namespace == pdb.namespace for other in on_node)
+    is_signal = bool(pdb.owner) and pdb.needs_all
+    return is_signal or any(other.pod_kind and other.namespace == pdb.namespace for other in on_node)
 
 
 def may_need_majority(pod: MovingPod) -> bool:

@@ -35,6 +35,10 @@ class ImmovablePods:
         await self._refresh(pod.claims)
         return self._destinations.cannot_move(pod)
 
+    def lacks_volumes_of(self, pod: MovingPod) -> bool:
+        """Whether `cannot_move` has answered without knowing the pod's volumes."""
+        return bool(pod.claims) and isinstance(self._volumes, Unknown)
+
     async def may_have_autoscaler(self) -> bool:
         """The cluster autoscaler and Karpenter find the machine of a Node by its providerID."""
         await self._refresh(())

@@ -20,6 +20,7 @@ from tests.support.workloads import add_pod, add_stateful_set, local_volume, pin
 
 # the simulated node's own upgrade, and the start of the replacement
 BRIEF = 20
+VIRTUAL_MACHINE = ("kubevirt.io/v1", "VirtualMachineInstance")
 
 
 def with_database(workers=2):
@@ -34,9 +35,9 @@ def add_slow_neighbor(model, seconds=120):
     pod["spec"]["terminationGracePeriodSeconds"] = seconds
 
 
-def add_blocked_neighbor(model, space="shop"):
+def add_blocked_neighbor(model, space="shop", owner=""):
     app = App(model, "api", "w1", "w2", space=space)
-    add_pdb(model, "api", {"k8s-app": "api"}, space=space, maxUnavailable=1)
+    add_pdb(model, "api", {"k8s-app": "api"}, space=space, owner=owner, maxUnavailable=1)
     fail(model, app.pods[1])
 
 
@@ -79,8 +80,10 @@ async def test_a_slow_neighbor_does_not_extend_the_outage():
 async def test_without_the_permission_to_read_volumes_the_pod_is_evicted_like_any_other():
     operator = with_database()
     add_slow_neighbor(operator.model)
+    add_stateful_set(operator.model, "files", "w1", pod=pinned("w1"))
+    pods_of(operator.model, "files")[0]["spec"]["terminationGracePeriodSeconds"] = 120
     operator.model.denied.add("list persistentvolumes")
-    assert await seconds_down(operator) > 120
+    assert 120 < await seconds_down(operator) < 120 + BRIEF
 
 
 async def test_the_last_pods_have_their_own_timeout():
@@ -91,13 +94,16 @@ async def test_the_last_pods_have_their_own_timeout():
     assert upgraded_workers(operator) == {"w1", "w2"}
 
 
-async def test_a_drain_that_times_out_on_a_neighbor_has_not_touched_it():
+@pytest.mark.parametrize("pdb_owner", ["", "Kafka"])
+async def test_a_drain_that_times_out_on_a_neighbor_has_not_touched_it(pdb_owner):
     operator = with_database()
-    add_blocked_neighbor(operator.model)
+    add_blocked_neighbor(operator.model, owner=pdb_owner)
+    machine = add_pod(operator.model, "vm", "w1", owner=VIRTUAL_MACHINE, restartPolicy="Never", **pinned("w1"))
     (database,) = pods_of(operator.model, "db")
-    with pytest.raises(StepError, match="shop/db-0: cannot move, and will be evicted last"):
+    with pytest.raises(StepError, match=r"shop/db-0.*evicted last"):
         await seconds_down(operator, drain_seconds=60)
     assert not was_evicted(database)
+    assert not was_evicted(machine)
     assert "is down" not in notes(operator)
 
 
@@ -109,6 +115,14 @@ async def test_a_pinned_pod_whose_pdb_refuses_does_not_cost_the_other_pinned_pod
     with pytest.raises(StepError, match="PDB shop/ledger"):
         await seconds_down(operator, drain_seconds=60)
     assert not was_evicted(database)
+
+
+async def test_a_pod_that_its_own_pdb_keeps_is_not_reported_as_down():
+    operator = with_database()
+    add_pdb(operator.model, "db", {"k8s-app": "db"}, minAvailable=1)
+    with pytest.raises(StepError, match="PDB shop/db"):
+        await seconds_down(operator, drain_seconds=60)
+    assert "is down" not in notes(operator)
 
 
 async def test_pinned_pods_leave_together():

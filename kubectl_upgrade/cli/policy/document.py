@@ -59,7 +59,7 @@ class Limits:
     drain: bool | None = None
     """false: upgrade kubelets under running pods, which Kubernetes does not support; needs the waiver `drain`"""
     drain_timeout: Duration | None = None
-    """fixed time limit for the drain of one node"""
+    """fixed timeout of each wait in the drain of one node"""
     on_drain_timeout: Literal["stop", "skip-node"] | None = None
     """when a drain times out: stop the run, or skip that worker"""
     drain_limit: Duration | None = None

@@ -57,7 +57,8 @@ class DrainNode(Step):
     Only pods that are on the node at the cordon are evicted. The last Ready replica of a workload stays until another
     one is Ready, unless no other node can take the workload. The only pod of a Deployment in the plan's `surge` is
     not evicted: a rolling restart replaces it. With `unfinishedWork`, the drain first waits for pods whose work an
-    eviction would lose. That wait and the evictions may each take `timeoutSeconds`.
+    eviction would lose. Pods that cannot move and that their workload needs are evicted last. That wait, the other
+    evictions and these last ones may each take `timeoutSeconds`.
 
     If the drain times out, the node is uncordoned, provided that this run cordoned it. The run then stops, or continues
     with the other nodes.

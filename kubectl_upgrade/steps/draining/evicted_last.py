@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import moving_pod, pod_name
+from kubectl_upgrade.facts.pods import controller, is_ready, moving_pod, pod_name, qualified_kind
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.workloads.last_replicas import Loss
+from kubectl_upgrade.workloads.replicas import identity, runs_to_completion
 from kubectl_upgrade.world import Json
 
 # An operator that only has to switch over needs about this long. One that waits for these pods would take forever.
@@ -28,6 +29,8 @@ class EvictedLast:
     """of the pods that have been waiting"""
     _judged: set[str] = field(default_factory=set)
     _only_operators_since: float | None = None
+    _may_have_evicted_one: bool = False
+    """the volumes of a last replica are unknown. If it cannot move either, any wait would extend its outage"""
     _is_released: bool = False
 
     async def choose(self, staying: Sequence[Json]) -> None:
@@ -36,16 +39,29 @@ class EvictedLast:
         losses = replicas.losses(self.context.node.name)
         for pod in staying:
             uid = pod["metadata"]["uid"]
-            if uid not in losses or uid in self._judged or self._is_released:
+            if uid in self._judged or self._is_released or not (loss := losses.get(uid) or self._of_operator(pod)):
                 continue
-            if losses[uid].is_certain or await replicas.immovable.cannot_move(moving_pod(pod, ())):
-                self.waiting[uid], self._losses[uid] = pod, losses[uid]
+            moving = moving_pod(pod, ())
+            if loss.is_certain or await replicas.immovable.cannot_move(moving):
+                self.waiting[uid], self._losses[uid] = pod, loss
+            elif replicas.immovable.lacks_volumes_of(moving):
+                self._may_have_evicted_one = True
             self._judged.add(uid)
         uids = {pod["metadata"]["uid"] for pod in staying}
         self.waiting = {uid: pod for uid, pod in self.waiting.items() if uid in uids}
 
+    def _of_operator(self, pod: Json) -> Loss | None:
+        """The pod of a custom resource, such as a virtual machine, may serve although it is never restarted."""
+        owner, workload = controller(pod), identity(pod)[0]
+        is_custom = owner is not None and "." in qualified_kind(owner) and runs_to_completion(pod)
+        if is_custom and is_ready(pod) and not self.context.replicas.is_ignored(workload.name):
+            return Loss(workload)
+        return None
+
     async def is_their_turn(self, left: Sequence[Json], held_by_operators: Collection[str], limit_seconds: int) -> bool:
         """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
+        if self._may_have_evicted_one:
+            return bool(self.waiting)
         others = {
             pod["metadata"]["uid"]
             for pod in left
@@ -65,8 +81,6 @@ class EvictedLast:
 
     async def _can_all_leave(self) -> bool:
         """A pod whose eviction would be refused stops waiting, so that it is tried first and the rest wait for it."""
-        if len(self.waiting) == 1:
-            return True
         refused = [uid for uid, pod in self.waiting.items() if not await self.would_be_evicted(pod)]
         for uid in refused:
             del self.waiting[uid]
