@@ -58,5 +58,6 @@ def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
         yield from CONNECTION_HOLD
     yield from exchange()
     yield other("stops the old components with SIGTERM, or SIGKILL if they hang")
+    yield from only("if pods with volumes keep running", other("pauses the kubelet until the API server authorizes it"))
     yield api("update", "leases", "kube-system/kube-{controller-manager,scheduler}", "releases those of this node")
     yield from STALE_PODS

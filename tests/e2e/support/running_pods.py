@@ -73,6 +73,8 @@ def upgrade_under_running_pods(lab, directory, *, with_volumes=2, without_volume
         show(f"{node} had {len(old_mounts)} mounts, and {len(lost)} were unmounted")
         changes += [f"{node}: the container {identifier} exited or started" for identifier in sorted(changed)]
         changes += [f"{node}: {target} was unmounted" for target in sorted(lost)]
+        # whether the unmount follows is a race, so the failed read counts too
+        changes += lab.run(node, "journalctl -u kubelet -o cat | grep 'failed to fetch PVC' || true").out.splitlines()
     assert not changes, "\n".join(changes)
     after = records(lab, writers)
     until("further writes", 60, lambda: _not_longer(records(lab, writers), after), every=1)

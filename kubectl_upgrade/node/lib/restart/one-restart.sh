@@ -6,7 +6,7 @@
 #   old_etcd_minor  etcd's minor version before the exchange
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
-include exchange component-processes component-health connection-hold leader-leases
+include exchange component-processes component-health connection-hold leader-leases mounted-volumes
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -69,6 +69,7 @@ _restart_with_new_files() {
     record_mounted_credentials
     # shellcheck disable=SC2086 # a list of words
     note_leaders $restarting
+    case $restarting in *kube-apiserver*) note_mounted_volumes ;; esac
     # The quorum guard sets this only if etcd restarts. Otherwise, _fail_if_quorum_lost has no members to query.
     other_member_urls=
     case $restarting in
@@ -173,6 +174,7 @@ _stop_etcd_and_start_after() {
     "$@"
     code=$?
     _start_kubelet
+    pause_kubelet_for_volumes
     return "$code"
 }
 
