@@ -74,6 +74,6 @@ for node in $control_planes; do
     command=node
 done
 for node in $workers; do
-    kubeadm_on "$node" node
+    again kubeadm_on "$node" node
     kubelet_on "$node"
 done
