@@ -103,4 +103,6 @@ class EvictedLast:
         """For an operator whose PodDisruptionBudget cannot be told from a user's."""
         names = sorted({self._losses[uid].workload.name for uid in self.waiting})
         flags = " ".join(f"--ignore-workload {name}" for name in names)
-        return f"; if they wait for {some_of(names)} to leave first, add `{flags}`" if names else ""
+        if not names:
+            return ""
+        return f". If a storage operator waits for {some_of(names)} to leave, accept that downtime with `{flags}`"
