@@ -70,7 +70,7 @@ def _traits(pod: Json, node: NodeObject) -> Iterator[PodTrait]:
             yield "awaiting-user-namespace"
         return
     statuses = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-    stopped = {container["name"] for container in statuses if "running" not in container.get("state", {})}
+    stopped = {container.get("name") for container in statuses if "running" not in container.get("state", {})}
     if any(container["name"] in stopped and _has_devices(container) for container in _containers(pod)):
         yield "stopped-container-with-devices"
 
