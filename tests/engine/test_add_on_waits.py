@@ -148,6 +148,7 @@ async def test_a_window_allows_for_a_grace_period():
 async def test_the_gate_outlasts_the_back_off_of_the_kubelet(boot_seconds):
     operator = small(workers=2)
     add_ons.database_client(operator.model, "w1", "w1")
+    harm.start_slowly(operator.model, {"client": 20})  # by then, the database has been evicted too
     operator.model.nodes["w1"].boot_seconds = boot_seconds
     await finish(operator, await operator.plan("", REBOOTS))
     assert "CrashLoopBackOff" in notes(operator)

@@ -29,10 +29,12 @@ def model(monkeypatch):
 
 
 @pytest.mark.slow
-def test_the_example_makes_a_plan_that_passes_a_strict_validation():
+def test_the_example_makes_a_plan_that_passes_a_strict_validation(monkeypatch):
+    model = labelled("ceph", "web", "", "web", "database", "web", version="v1.36.3")
+    monkeypatch.setattr(Connection, "world", lambda _: simulated_world(model))
     done = run_program("plan", "-f", PLANS / "policy/upgrade.yaml", "-o", "p.yaml")
     assert done.returncode == 0, done.stderr
-    golden.check([line for line in done.stderr.splitlines() if line.startswith("pool ")], "w2, w4", "gpu", "w3")
+    golden.check([line for line in done.stderr.splitlines() if line.startswith("pool ")], "w2, w4, w6", "gpu", "w3")
     plan = load_checked(Path("p.yaml").read_bytes(), "p.yaml")
     assert pool_stage_names(plan.hops[0]) == ["web-canary", "web", "storage", "workers"]
     assert run_program("validate", "--strict", "p.yaml").returncode == 0

@@ -25,7 +25,7 @@ POLICY = """\
 window: Sat,Sun 00:00-24:00 UTC
 pools:
 - {name: web, selector: tier=web, maxUnavailable: 50%, onDrainTimeout: skip-node, maxFailures: 1}
-- {name: storage, selector: tier=ceph, maxUnavailable: 1, drainTimeout: 45m, canary: 1, soak: 30m}
+- {name: storage, selector: tier=ceph, maxUnavailable: 1, drainTimeout: 45m, canary: 2, soak: 30m}
 """
 GPU = "- {name: gpu, selector: tier=gpu, maxUnavailable: 2, maxFailures: 2, drainTimeout: 30s}\n"
 TIERS = (*["web"] * 4, *["ceph"] * 6)
@@ -141,7 +141,7 @@ def test_a_field_that_is_deleted_with_its_checksum_is_noticed():
 def test_the_summary_names_selectors_and_canaries():
     rows = summary(planned())
     assert "tier=web" in rows["Pool 1"]
-    assert re.search(r"tier=ceph.*canary node \(w5\)", rows["Pool 2"])
+    assert re.search(r"tier=ceph.*canary nodes \(w5, w6\)", rows["Pool 2"])
     assert list(warnings(edited(planned(), ('(selector: "?)tier=web', r"\1tier=gpu")))) == ["edited/poolSelectors"]
 
 
