@@ -74,6 +74,8 @@ OF_A_RUN = {f"{verb} leases.coordination.k8s.io {BASELINE_NAME}" for verb in ("g
 OF_A_RUN.add("list endpointslices.discovery.k8s.io")
 # only used if a drain meets the pod of a Job or of a GitHub runner
 OF_A_RUN |= {"list jobs.batch", "list ephemeralrunners.actions.github.com"}
+# only used if a pod has a claim: tests/report/test_applications_row.py has a user without it
+OF_A_RUN.add("list persistentvolumes")
 # only used by a plan that drops feature gates: tests/engine/test_dropped_gates.py has a user without them
 OF_A_RUN |= {"patch configmaps kubelet-config", "patch configmaps kube-proxy"}
 # only used while a removed API is served: tests/checks/test_removed_apis.py has a cluster without them

@@ -29,7 +29,7 @@ class EvictedLast:
     """of the pods that have been waiting"""
     _judged: set[str] = field(default_factory=set)
     _only_operators_since: float | None = None
-    _may_have_evicted_one: bool = False
+    _has_unknown_volumes: bool = False
     """the volumes of a last replica are unknown. If it cannot move either, any wait would extend its outage"""
     _is_released: bool = False
 
@@ -45,7 +45,7 @@ class EvictedLast:
             if loss.is_certain or await replicas.immovable.cannot_move(moving):
                 self.waiting[uid], self._losses[uid] = pod, loss
             elif replicas.immovable.lacks_volumes_of(moving):
-                self._may_have_evicted_one = True
+                self._has_unknown_volumes = True
             self._judged.add(uid)
         uids = {pod["metadata"]["uid"] for pod in staying}
         self.waiting = {uid: pod for uid, pod in self.waiting.items() if uid in uids}
@@ -60,7 +60,7 @@ class EvictedLast:
 
     async def is_their_turn(self, left: Sequence[Json], held_by_operators: Collection[str], limit_seconds: int) -> bool:
         """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
-        if self._may_have_evicted_one:
+        if self._has_unknown_volumes:
             return bool(self.waiting)
         others = {
             pod["metadata"]["uid"]
