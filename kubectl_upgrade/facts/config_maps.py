@@ -12,7 +12,7 @@ from typing import Any
 from kubectl_upgrade.documents.yaml import plain_yaml
 from kubectl_upgrade.facts.add_ons import corefile_settings
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.facts.kubeadm_config import emulation, etcd_pin
+from kubectl_upgrade.facts.kubeadm_config import duration_seconds, emulation, etcd_pin
 from kubectl_upgrade.facts.kubelet_config import has_value
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import NotFoundError
@@ -29,15 +29,20 @@ _COREDNS = "coredns"
 # kubeadm copies the endpoints of an external etcd there, since 1.35
 _HTTP_ENDPOINTS = "etcd.external.httpEndpoints"
 _VERSIONS = frozenset({"apiVersion", "kind", "kubernetesVersion"})
-# Defaults that kubeadm writes since some minor, as patterns: having them is the same as not having them
+# Defaults that kubeadm adds or omits when it rewrites a ConfigMap, as patterns: having them is the same as lacking them
 _DEFAULTS = {
     "kubeadm-config": {
         # v1beta4 has the first three, and no longer the last (cmd/kubeadm/app/apis/kubeadm/v1beta4/defaults.go, 1.31)
         "encryptionAlgorithm": '"RSA-2048"',
-        "certificateValidityPeriod": '"8760h0m0s"',
-        "caCertificateValidityPeriod": '"87600h0m0s"',
+        "certificateValidityPeriod": "31536000",
+        "caCertificateValidityPeriod": "315360000",
         "apiServer.timeoutForControlPlane": ".*",
+        **dict.fromkeys(("dns.disabled", "proxy.disabled"), "false"),
     },
+    # the booleans in k8s.io/kubelet/config/v1beta1/types.go that are not pointers; kubeadm sets rotateCertificates
+    "kubelet-config": dict.fromkeys(
+        ("serverTLSBootstrap", "protectKernelDefaults", "kernelMemcgNotification", "enableContentionProfiling"), "false"
+    ),
     # cmd/kubeadm/app/componentconfigs/kubeproxy.go, 1.36
     "kube-proxy": {"mode": '"iptables"'},
     # cmd/kubeadm/app/phases/addons/dns/manifests.go, 1.32
@@ -146,9 +151,12 @@ def _leaves(value: Any, place: str) -> Iterator[tuple[str, str]]:
             yield from _leaves(below, f"{place}.{key}" if place else str(key))
     elif isinstance(value, list) and value and all(isinstance(one, dict) and "name" in one for one in value):
         # arguments, volumes and environment variables
-        for one in value:
-            rest = {key: below for key, below in one.items() if key != "name"}
-            yield f"{place}.{one['name']}", _json(rest["value"] if rest.keys() == {"value"} else rest)
+        for entry in value:
+            # kubeadm omits fields that are false or empty, such as a volume's readOnly
+            fields = {key: below for key, below in entry.items() if below and key != "name"}
+            yield f"{place}.{entry['name']}", _json(fields.get("value", "") if fields.keys() <= {"value"} else fields)
+    elif place.endswith("ValidityPeriod") and value:
+        yield place, _json(duration_seconds(value))  # kubeadm rewrites 17520h as 17520h0m0s
     elif has_value(value) or ".extraArgs." in place:
         yield place, _json(value)
 

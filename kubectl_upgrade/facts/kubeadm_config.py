@@ -92,7 +92,7 @@ def _parse(configuration: Any) -> KubeadmConfig:
         api_version=_text(configuration, "apiVersion"),
         dns_disabled=may_disable and dns.get("disabled") is True,
         proxy_disabled=may_disable and _mapping(configuration.get("proxy") or {}, "proxy").get("disabled") is True,
-        certificate_seconds=_seconds(_text(configuration, "certificateValidityPeriod") or _VALIDITY),
+        certificate_seconds=duration_seconds(_text(configuration, "certificateValidityPeriod") or _VALIDITY),
         certificate_names=tuple(_certificate_names(configuration)),
         etcd_data=_text(local, "dataDir") or "/var/lib/etcd",
         needed_paths=tuple(_needed_paths(configuration, external)),
@@ -171,7 +171,7 @@ _DURATION = re.compile(r"([0-9.]+)([a-zµ]+)")
 _UNITS = {"h": 3600, "m": 60, "s": 1}
 
 
-def _seconds(duration: str) -> int:
+def duration_seconds(duration: str) -> int:
     """Parse a Go duration such as `8760h0m0s`. Fractions of a second are ignored."""
     return int(sum(float(number) * _UNITS.get(unit, 0) for number, unit in _DURATION.findall(duration)))
 

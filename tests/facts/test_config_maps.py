@@ -74,6 +74,36 @@ def test_another_version_of_kubeadms_format_is_the_same_settings():
     }
 
 
+VOLUME = "scheduler:\n  extraVolumes:\n  - {name: profiles, hostPath: /etc/profiles, mountPath: /profiles%s}\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "typed", "rewritten", "edited"),
+    [
+        ("kubeadm-config", VOLUME % ", readOnly: false", VOLUME % "", VOLUME % ", readOnly: true"),
+        ("kubeadm-config", VOLUME % ", pathType: ''", VOLUME % "", VOLUME % ", pathType: File"),
+        (
+            "kubeadm-config",
+            "scheduler: {extraEnvs: [{name: NO_PROXY, value: ''}]}",
+            "scheduler: {extraEnvs: [{name: NO_PROXY}]}",
+            "scheduler: {extraEnvs: [{name: NO_PROXY, value: '0'}]}",
+        ),
+        ("kubeadm-config", "dns: {disabled: false}", "dns: {}", "dns: {disabled: true}"),
+        (
+            "kubeadm-config",
+            "certificateValidityPeriod: 17520h",
+            "certificateValidityPeriod: 17520h0m0s",
+            "certificateValidityPeriod: 8760h",
+        ),
+        ("kubelet-config", "protectKernelDefaults: false", "{}", "protectKernelDefaults: true"),
+        ("kubelet-config", "failSwapOn: false", "failSwapOn: false", "{}"),
+    ],
+)
+def test_kubeadms_spelling_of_a_setting_is_no_change_but_an_edit_is(name, typed, rewritten, edited):
+    assert settings(name, typed) == settings(name, rewritten)
+    assert settings(name, typed) != settings(name, edited)
+
+
 def test_endpoints_that_kubeadm_copies_are_no_setting():
     external = "etcd:\n  external:\n    endpoints: [https://192.0.2.5:2379]\n"
     copied = settings("kubeadm-config", f"{external}    httpEndpoints: [https://192.0.2.5:2379]\n")
