@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from math import inf
 
@@ -21,7 +21,7 @@ from kubectl_upgrade.facts.nodes import read_node, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, ApiError
-from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.facts import HostFacts, StaticPod
 from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, NAMESPACE, REPAIR_RUN_SUFFIX, RUN_LABEL
 from kubectl_upgrade.model.nodes import NodeObject
@@ -30,6 +30,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.operations.status_answer import Answer, Evidence, answer_of
 from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import node_targets
@@ -94,6 +95,8 @@ class Status:
     nodes: tuple[NodeStatus, ...]
     next: str
     """the answer's advice in one line"""
+    versions: tuple[NodeVersions, ...] = ()
+    """of all nodes; empty if the API server is down"""
     first_step: FirstStep | None = None
     """set while an upgrade in two steps waits for its second one"""
     campaign: str = ""
@@ -120,6 +123,8 @@ class FirstStep:
 class ShownNodes:
     """Lets a repeated status read only the Nodes that it shows, because a list of all Nodes is expensive."""
 
+    cluster: dict[str, NodeObject] = field(default_factory=dict)
+    """every Node, as it was last read"""
     _names: frozenset[str] = frozenset()
     _listed_at: float = -inf
 
@@ -128,12 +133,14 @@ class ShownNodes:
         now = world.clock.monotonic()
         if not has_run or now - self._listed_at >= _ALL_NODES_SECONDS:
             nodes, self._listed_at = await read_nodes(world.cluster), now
+            self.cluster.clear()
         else:
             labelled = await read_nodes(world.cluster, RUN_LABEL)
             others = [
                 await read_node(world.cluster, name) for name in sorted(self._names - {one.name for one in labelled})
             ]
             nodes = tuple(sorted((*labelled, *filter(None, others)), key=lambda node: node.name))
+        self.cluster |= {node.name: node for node in nodes}
         self._names = frozenset(node.name for node in nodes if _is_relevant(node))
         return nodes
 
@@ -147,17 +154,20 @@ async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | 
     known = [run for run in await world.state.unfinished() if not run.run.endswith(REPAIR_RUN_SUFFIX)]
     held: lock.Holder | None = None
     nodes: tuple[NodeObject, ...] = ()
+    pods: tuple[StaticPod, ...] = ()
+    shown = shown or ShownNodes()
     api = "answers"
     emulating: FirstStep | None = None
     try:
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster), STATUS_SECONDS)
-        nodes = await (shown or ShownNodes()).read(world, has_run=held is not None)
+        nodes = await shown.read(world, has_run=held is not None)
         uid = (await world.cluster.get(NAMESPACE))["metadata"]["uid"]
         if plan is not None:
             require_planned_cluster(plan, uid)
         known = [run for run in known if run.cluster_uid == uid]
         machines = [Machine(n.name, n.internal_ip) for n in nodes if n.internal_ip and _is_relevant(n)]
-        emulating = await _first_step(world.cluster)
+        pods = await read_static_pods(world.cluster)
+        emulating = await _first_step(world.cluster, pods)
     except ApiError as error:
         if plan is None and not known and not unanswered(error) and not error.starting:
             raise  # it answers, but refuses this identity
@@ -174,10 +184,15 @@ async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | 
     open_steps = _open_steps(held, [one for one in known if one.run == run])
     found = tuple(_node(name, host, objects.get(name), open_steps.get(name, "")) for name, host in hosts.items())
     if plan is not None and held is not None and held.plan != digest(plan):
-        file = ""
+        file, plan = "", None
     journal = _own_journal(run, known, held, fences)
     evidence = Evidence(run=run, api_answers=api == "answers", held=held, journal=journal, file=file)
-    return replace(await _status(world, api, found, evidence), first_step=emulating)
+    status = replace(await _status(world, api, found, evidence), first_step=emulating)
+    if api != "answers":
+        return status
+    plan = plan or evidence.plan
+    planned = planned_versions(plan, {}) if plan and held and not held.ending else {}
+    return replace(status, versions=node_versions(shown.cluster.values(), pods, planned))
 
 
 async def status_from_fences(world: World, machines: Sequence[Machine], file: str = "") -> Status:
@@ -317,9 +332,9 @@ async def _status(world: World, api: str, nodes: tuple[NodeStatus, ...], evidenc
     )
 
 
-async def _first_step(cluster: Cluster) -> FirstStep | None:
+async def _first_step(cluster: Cluster, static_pods: Sequence[StaticPod]) -> FirstStep | None:
     """Read it from the API servers' arguments. None if no API server emulates an earlier minor."""
-    pods = [pod for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver" and pod.emulated]
+    pods = [pod for pod in static_pods if pod.component == "kube-apiserver" and pod.emulated]
     if not pods:
         return None
     since = emulation(await cluster.get(PATH)).since

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import lru_cache
 from shlex import quote
 from typing import Literal, TypeAlias
 
@@ -14,11 +15,12 @@ from kubectl_upgrade.engine.run_state.last_apply import LastApply
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, PlanError
 from kubectl_upgrade.model.names import PLAN_REPAIR, PROBE_PATH, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import last_changes
 from kubectl_upgrade.world import World
 
-State: TypeAlias = Literal["none", "running", "paused", "waiting", "failed", "unknown"]
+State: TypeAlias = Literal["none", "running", "paused", "waiting", "failed", "aborting", "unknown"]
 
 # `apply` renews the Lease of its availability probe every second; this allows for slow writes and for clock skew
 _ALIVE_SECONDS = 30
@@ -54,6 +56,20 @@ class Evidence:
     file: str
     """the run's plan file, if the operator has named it"""
 
+    @property
+    def plan(self) -> Plan | None:
+        """The plan in the run's journal, unless the run is a repair."""
+        if self.journal and self.journal.plan and not self.run.endswith(REPAIR_RUN_SUFFIX):
+            return _load(self.journal.plan)
+        return None
+
+
+@lru_cache(maxsize=1)  # `status --watch` asks every few seconds
+def _load(text: str) -> Plan | None:
+    with suppress(PlanError):  # a later release may have written it
+        return load_unchecked(text.encode(), "the run's plan")
+    return None
+
 
 async def answer_of(world: World, found: Evidence) -> Answer:
     """Interpret the evidence. A state that it does not prove is `unknown`."""
@@ -64,7 +80,9 @@ async def answer_of(world: World, found: Evidence) -> Answer:
         return Answer(state="unknown", reason=reason, advice=(f"if the API stays unavailable: {PLAN_REPAIR}",))
     last, progress = _last_apply(found), _progress(found)
     answer = Answer(state=last.state, reason=last.reason, since=last.ended)
-    if last.state == "running":
+    if any(record and record.ending == "aborted" for record in (found.held, found.journal)):
+        answer = Answer(state="aborting", reason="an abort has started and not finished, so the run cannot continue")
+    elif last.state == "running":
         answer = await _without_stop(world, found)
     if progress:
         answer = replace(answer, nodes_done=progress.done, nodes_planned=progress.planned)
@@ -108,10 +126,9 @@ async def _last_seen(world: World) -> datetime | None:
 def _progress(found: Evidence) -> lock.Progress | None:
     if found.held and found.held.progress:
         return found.held.progress
-    if found.journal and found.journal.plan and not found.run.endswith(REPAIR_RUN_SUFFIX):
-        with suppress(PlanError):  # a later release may have written it
-            targets = last_changes(load_unchecked(found.journal.plan.encode(), "the run's plan"))
-            return lock.Progress(found.journal.count_done(targets), len(targets))
+    if found.journal and found.plan:
+        targets = last_changes(found.plan)
+        return lock.Progress(found.journal.count_done(targets), len(targets))
     return None
 
 
@@ -119,10 +136,11 @@ def _advice(found: Evidence, state: State, *, resumable: bool) -> tuple[str, ...
     own = found.journal.last_apply.command if found.journal else None
     command = found.held.command_to_continue(own) if found.held else own or ApplyCommand(take_over=found.run[:8])
     command = replace(command, file=found.file or command.file)
-    end = "to end the run: kubectl upgrade-cp abort"
+    purpose = "if abort is no longer running, to finish it" if state == "aborting" else "to end the run"
+    end = f"{purpose}: kubectl upgrade-cp abort"
     if own is None:
         end += f" --run {found.run[:8]} {quote(command.file)}"
-    if not resumable:
+    if state == "aborting" or not resumable:
         return (end,)
     how = "its operator can continue; to take it over instead" if command.take_over else "to continue"
     resume = f"{_WHEN.get(state, '')}{how}: {command}"

@@ -16,6 +16,7 @@ from kubectl_upgrade.simulation.api_paths import LEASES
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.operator_shell import copied, plan, run, simulated_cluster, upgraded
+from tests.cli.program import run_program
 from tests.support import golden
 from tests.support.operator import Operator, when_noted
 
@@ -76,6 +77,21 @@ async def test_a_run_is_running_only_while_its_client_is_seen():
     client.cancel()
     await asyncio.sleep(60)
     golden.check(list(lines(await status_of(operator.world())))[:4], "unknown", "interrupted")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("machine", ["laptop", "colleague"])
+def test_an_unfinished_abort_is_finished_and_not_continued(model, tmp_path, monkeypatch, machine):
+    plan()
+    run(*APPLY, "--pause-after", "add-ons", code=8)
+    model.faults.add(Fault(kind="ssh-cut", call="nodes.release", node="cp1", seconds=200))
+    assert run_program("abort").returncode
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / machine))
+    advice = answer("p.yaml")
+    golden.check(advice, "Aborting", "abort")
+    assert "apply" not in advice
+    run(*copied(advice, "abort"))
+    assert json.loads(run("status", "-o", "json"))["answer"]["state"] == "none"
 
 
 def test_the_lock_cannot_put_paths_or_other_flags_into_the_command(model, tmp_path, monkeypatch):

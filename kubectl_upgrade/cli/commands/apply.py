@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -266,7 +266,7 @@ async def perform(
     if ready.journal is not None:
         notify(f"continuing run {ready.journal.run[:8]}")
     expected = await _estimate(world, ready)
-    if confirm and not await _confirmed(plan, world.context, expected, apply_options.limits):
+    if confirm and not await _confirmed(confirmation(ready, world.context, expected, apply_options.limits)):
         if ready.journal is not None:
             await ready.journal.close()
         raise StoppedError("not confirmed; nothing was changed", resumable=False)
@@ -291,11 +291,18 @@ def _held_by(found: FoundRun) -> str:
     return f", started by {held.who} at {held.since}{at}" if held is not None else ", found by its fences on the nodes"
 
 
-async def _confirmed(plan: Plan, context: str, expected: Estimate, limits: Limits) -> bool:
+async def _confirmed(lines: Iterable[str]) -> bool:
+    notify("\n".join(lines))
+    return await ask("Type `yes` to continue: ") == "yes"
+
+
+def confirmation(ready: ReadyPlan, context: str, expected: Estimate, limits: Limits) -> Iterator[str]:
+    """What the operator reads before typing `yes`."""
     from kubectl_upgrade.planfile.overview import node_counts
     from kubectl_upgrade.planfile.pool_overview import window_row
     from kubectl_upgrade.report.plan_warnings.risks import risks
 
+    plan = ready.plan
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
     way = " to ".join(map(str, plan.version_path))
     does = {
@@ -303,13 +310,14 @@ async def _confirmed(plan: Plan, context: str, expected: Estimate, limits: Limit
         "rollback": f"rolls back {name} from {way}",
         "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
     }
-    notify(f"\nThis {does[plan.purpose]}: {node_counts(plan)}; {expected.line}.")
+    yield f"\nThis {does[plan.purpose]}: {node_counts(plan)}; {expected.line}."
+    if ready.examined is not None:
+        yield from (f"  {group}" for group in ready.examined.versions)
     if window := window_row(plan):
-        notify(f"Maintenance window: {window}. Outside it, apply stops instead of waiting.")
+        yield f"Maintenance window: {window}. Outside it, apply stops instead of waiting."
     if limits.only:
-        notify(f"Of the workers, this command changes only {some_of(sorted(limits.only))}.")
+        yield f"Of the workers, this command changes only {some_of(sorted(limits.only))}."
     if limits.pause_after:
-        notify(f"This command stops after the stage {limits.pause_after}.")
+        yield f"This command stops after the stage {limits.pause_after}."
     for risk in risks(plan):
-        notify(f"warning: {risk}")
-    return await ask("Type `yes` to continue: ") == "yes"
+        yield f"warning: {risk}"

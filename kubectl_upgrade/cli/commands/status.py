@@ -35,6 +35,7 @@ _HEADLINES = {
     "paused": "Paused",
     "waiting": "Waiting for its window",
     "failed": "Failed",
+    "aborting": "Aborting",
     "unknown": "State unknown",
 }
 
@@ -133,6 +134,7 @@ def _lines(found: Status) -> Iterator[str]:
             yield f"at     {found.step}{stopped}"
         if found.ending:
             yield f"ending {found.ending}"
+    yield from (f"using  {group}" for group in found.versions)
     if found.first_step is not None:
         yield f"step   {_first_step(found.first_step)}"
     for node in found.nodes:

@@ -36,6 +36,7 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
+from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
@@ -68,6 +69,7 @@ class Examined:
     serving_certificates: tuple[str, ...] = ()
     """as in UnmanagedAddOns"""
     pace: Pace
+    versions: tuple[NodeVersions, ...]
     clocks_ahead: Mapping[str, float]
     """node → how far its clock is ahead of this machine's at least. The empty name stands for the API servers"""
 
@@ -127,6 +129,8 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     absent = frozenset(target.uid for target in _skippable(plan) if target.name in skipped)
     notes += [f"{worker.name} {worker.why}: skipped" for worker in drifts.skipped]
     notes += [f"{name} is not in the plan: it will not be changed" for name in drifts.new]
+    planned = planned_versions(plan, facts.machines.owners)
+    planned = {(node, component): to for (node, component), to in planned.items() if node not in skipped}
     return Examined(
         check_results=results,
         notes=tuple(notes),
@@ -136,6 +140,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         finished=comparison.finished,
         serving_certificates=unrenewed_serving_certificates(facts),
         pace=pace_of(facts, timed=True),
+        versions=node_versions(facts.nodes, facts.static_pods, planned),
         clocks_ahead=_clocks_ahead(facts),
     )
 
