@@ -1,4 +1,4 @@
-"""A hook of the build backend that writes the commit into wheels and sdists."""
+"""A hook of the build backend that writes the commit into wheels and sdists, and copies the manual into wheels."""
 
 from __future__ import annotations
 
@@ -10,17 +10,20 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
-class CommitHook(BuildHookInterface):
-    """Replaces kubectl_upgrade/COMMIT in the built file. The source tree stays as it is."""
+class BuildHook(BuildHookInterface):
+    """Replaces COMMIT and adds docs/ in the built package. The source tree stays as it is."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        if version == "editable":  # it follows the checkout, so it asks git when it runs
+        if version == "editable":  # it follows the checkout, so it asks git and reads docs/ when it runs
             return
         commit = runpy.run_path(str(Path(self.root, "kubectl_upgrade/commit.py")))["find_commit"]()
         self._directory = TemporaryDirectory()
         file = Path(self._directory.name, "COMMIT")
         file.write_text(f"{commit}\n", encoding="utf-8")
         build_data["force_include"][str(file)] = "kubectl_upgrade/COMMIT"
+        if self.target_name == "wheel":  # an sdist has all of docs/
+            for pages in ("docs/guides", "docs/reference"):
+                build_data["force_include"][str(Path(self.root, pages))] = f"kubectl_upgrade/{pages}"
 
     def finalize(self, version: str, *_: object) -> None:
         if version != "editable":

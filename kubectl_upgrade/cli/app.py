@@ -45,7 +45,7 @@ _GROUPS = {
         "validate": "Validate a plan or a policy, without a cluster.",
         "diff": "Compare two plans, or a plan with its cluster.",
         "rehearse": "Run a plan on a simulated cluster.",
-        "explain": "Explain a check, step, stage, warning or field.",
+        "explain": "Explain a check, step or term, or print a guide.",
     },
     "Setup": {
         "config": "Print your settings and their sources.",

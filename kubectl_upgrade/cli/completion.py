@@ -182,6 +182,7 @@ def kept_runs() -> list[tuple[str, str]]:
 def explain_topics() -> list[tuple[str, str]]:
     """What `explain` can explain."""
     from kubectl_upgrade.checks import CHECKS
+    from kubectl_upgrade.cli.manual import titles
     from kubectl_upgrade.planner.stages import STAGES
     from kubectl_upgrade.steps import STEPS
 
@@ -189,6 +190,7 @@ def explain_topics() -> list[tuple[str, str]]:
         *((name, check.what) for name, check in CHECKS.items()),
         *((name, step.TITLE) for name, step in STEPS.items()),
         *STAGES.items(),
+        *titles().items(),
     ]
 
 

@@ -36,7 +36,9 @@ def explained(capsys: pytest.CaptureFixture[str]) -> Callable[[str], str]:
 def test_without_a_name_it_lists_every_check_step_and_stage(capsys: pytest.CaptureFixture[str]) -> None:
     explain("")
     lines = capsys.readouterr().out.splitlines()
-    assert {line[2:].split()[0] for line in lines if line[:2] in {"* ", "  "}} == {*CHECKS, *CURRENT_STEPS, *STAGES}
+    listed = {line[2:].split()[0] for line in lines if line[:2] in {"* ", "  "}}
+    assert {name for name in listed if "/" not in name} == {*CHECKS, *CURRENT_STEPS, *STAGES}
+    assert {"guides/troubleshooting", "reference/glossary"} <= listed
     assert "pin-etcd" in STEPS.keys() - CURRENT_STEPS.keys()
     starred = {line.split()[1] for line in lines if line.startswith("* ")}
     assert {"etcd-healthy", "package-lock"}.isdisjoint(starred)
@@ -82,6 +84,9 @@ def test_every_explanation_fits_a_terminal(name: str, capsys: pytest.CaptureFixt
         ("drain_node", "drain-node"),
         ("etcd-member", "etcd-members"),
         ("zzz", "explain"),
+        ("guides/recover", "guides/recovery"),
+        ("guides/recovery/no-such-section", "guides/recovery"),
+        ("../README", "explain"),
         ("prepareahead", "prepareAhead"),
     ],
 )

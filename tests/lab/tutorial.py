@@ -53,6 +53,7 @@ def install_plugin(lab: Lab) -> None:
     """Give `ops` on cp1 the plugin, a copy of admin.conf, and an ssh key for the workers."""
     paths = (ROOT / "kubectl_upgrade", ROOT / "schemas", keys.identity(lab.place), lab.place.known_hosts)
     members = [word for path in paths for word in ("-C", str(path.parent), path.name)]
+    members += ["-C", str(ROOT), "docs/guides", "docs/reference"]
     pack = ["tar", "-c", "-C", str(dependencies(lab.cache)), ".", *members]
     unpack = [*lab.ssh.argv("cp1", user="root"), f"mkdir {_PLUGIN} && tar -x -C {_PLUGIN}"]
     run(["sh", "-c", f"{shlex.join(pack)} | {shlex.join(unpack)}"], limit=600)

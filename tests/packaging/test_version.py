@@ -32,6 +32,7 @@ PACKAGE = "kubectl_upgrade"
 FILES = (
     *("pyproject.toml", "README.md", "LICENSE", ".gitattributes", ".gitignore", "release/hatch_build.py"),
     *(f"{PACKAGE}/__init__.py", f"{PACKAGE}/commit.py", "schemas/policy.v1.schema.json"),
+    *("docs/guides/install.md", "docs/reference/glossary.md"),
 )
 
 

@@ -45,6 +45,20 @@ def test_the_wheel_works_in_a_clean_environment(wheel: Path, tmp_path: Path) -> 
     assert "valid" in run("validate", "p.yaml")
     assert "===== helper.sh =====" in run("show", "--text", "p.yaml")
     assert "on nodes: host, kubelet-config" in run("explain", "cgroup-v1")
+    assert "plan --repair" in run("explain", "guides/recovery")
+    assert run("explain", "hop").startswith("hop (term)")
+
+
+@pytest.mark.slow
+def test_a_wheel_that_is_built_from_the_sdist_has_the_manual(tmp_path: Path) -> None:
+    build = [sys.executable, "-m", "hatchling", "build", "--directory", tmp_path, "--target"]
+    subprocess.run([*build, "sdist"], cwd=ROOT, check=True, timeout=300)
+    subprocess.run(["tar", "-xf", *tmp_path.glob("*.tar.gz")], cwd=tmp_path, check=True)
+    (source,) = (path for path in tmp_path.iterdir() if path.is_dir())
+    subprocess.run([*build, "wheel"], cwd=source, check=True, timeout=300)
+    packed = {name for name in ZipFile(*tmp_path.glob("*.whl")).namelist() if name.startswith("kubectl_upgrade/docs/")}
+    pages = [*ROOT.glob("docs/guides/*"), *ROOT.glob("docs/reference/*")]
+    assert packed == {f"kubectl_upgrade/{page.relative_to(ROOT)}" for page in pages}
 
 
 def test_the_wheel_contains_the_schema_and_the_licence(wheel: Path) -> None:

@@ -19,7 +19,6 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.base import KINDS
-from kubectl_upgrade.report.plan_warnings.meanings import MEANINGS
 from kubectl_upgrade.report.plan_warnings.outdated_findings import PROMISES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
@@ -166,5 +165,3 @@ def test_a_check_still_makes_each_promise_in_these_words(words):
 def test_the_manual_describes_every_warning():
     page = (PLANS.parent / "docs/reference/warnings.md").read_text()
     assert [kind for kind in KINDS if f"| `{kind}" not in page] == []
-    without_links = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", page)
-    assert dict(re.findall(r"^\| `(\S+)` \| (.*) \|$", without_links, re.MULTILINE)) == MEANINGS

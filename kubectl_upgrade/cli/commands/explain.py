@@ -1,4 +1,4 @@
-"""`explain`: describe a check, step, stage, warning or field."""
+"""`explain`: describe a check, step, stage, warning, field or term, or print a page of the manual."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 import typer
 
 from kubectl_upgrade.checks.base import Level
+from kubectl_upgrade.cli import manual
 from kubectl_upgrade.cli.completion import explain_topics
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
-from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_after, wrap_text
+from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_after, wrap_message, wrap_text
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.names import DRAIN
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks.base import Check
@@ -31,7 +31,8 @@ def explain(
         typer.Argument(
             metavar="NAME",
             autocompletion=explain_topics,
-            help="A check, step, stage, warning or field. If omitted, the first three kinds are listed.",
+            help="A check, step, stage, warning, field or term, or a page such as guides/troubleshooting. "
+            "If omitted, the checks, steps, stages and pages are listed.",
         ),
     ] = "",
     *,
@@ -39,7 +40,8 @@ def explain(
 ) -> None:
     """Explain a check, a step or a stage: what it reads or runs, what it prevents, and how to waive or undo it.
 
-    It also describes the warnings of a review, and the fields of plans and policies. Does not contact the cluster.
+    It also describes the warnings of a review, the fields of plans and policies, and the terms of the glossary, and
+    prints the guides and the reference. Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planner.stages import STAGES
@@ -60,30 +62,40 @@ def explain(
         lines = _stage(name, STAGES[name])
     elif name in REPAIR_STEPS and output is Output.TEXT:
         lines = _repair_step(name, REPAIR_STEPS[name].title)
-    elif name == DRAIN and output is Output.TEXT:
-        lines = _drain_waiver()
     else:
-        found = _terms_named(name, known)
+        meanings = _terms_named(name, known)
         if output is not Output.TEXT:
-            write_data([term._asdict() for term in found], output)
+            write_data([term._asdict() for term in meanings], output)
             return
-        lines = (line for term in found for line in (f"{term.name} ({term.kind})", *_paragraph("  ", term.what)))
+        lines = _terms(meanings)
     sys.stdout.write("".join(f"{line}\n" for line in lines))
 
 
 def _terms_named(name: str, others: Sequence[str]) -> list[Term]:
-    """The warnings and fields of this name. If there are none, raises UsageError, which may suggest `others`."""
-    from kubectl_upgrade.cli.commands.explain_terms import terms
+    """The terms, warnings and fields of this name, or else its page. A UsageError may suggest `others`."""
+    from kubectl_upgrade.cli.commands.explain_terms import Term, terms
 
     known = list(terms())
-    if found := [term for term in known if term.name == name.partition("/")[0]]:
-        return found
-    close = get_close_matches(name.lower().replace("_", "-"), {*others, *(term.name for term in known)}, n=3)
+    if meanings := [term for term in known if term.name == name.partition("/")[0]]:
+        return meanings
+    if text := manual.read(name):
+        return [Term(name, "page", text)]
+    names = {*others, *manual.titles(), *(term.name for term in known)}
+    close = get_close_matches(name.lower().replace("_", "-"), names, n=3)
     meant = f"did you mean {' or '.join(close)}? " if close else ""
     raise UsageError(
-        f"there is no check, step, stage, warning or field {name!r}",
-        fix=f"{meant}`kubectl upgrade-cp explain` lists the checks, steps and stages",
+        f"there is no check, step, stage, warning, field, term or page {name!r}",
+        fix=f"{meant}`kubectl upgrade-cp explain` lists the checks, steps, stages and pages",
     )
+
+
+def _terms(meanings: Sequence[Term]) -> Iterator[str]:
+    for term in meanings:
+        if term.kind == "page":
+            for line in term.what.splitlines():  # indented lines are code, which must not be wrapped
+                yield line if line.startswith("    ") else wrap_message(line, _width())
+        else:
+            yield from (f"{term.name} ({term.kind})", *_paragraph("  ", term.what))
 
 
 def _entries() -> Iterator[dict[str, object]]:
@@ -106,7 +118,7 @@ def _list() -> Iterator[str]:
     from kubectl_upgrade.planner.stages import STAGES
     from kubectl_upgrade.steps import CURRENT_STEPS
 
-    width = max(map(len, (*CHECKS, *CURRENT_STEPS, *STAGES)))
+    width = max(map(len, (*CHECKS, *CURRENT_STEPS, *STAGES, *manual.titles())))
     yield "Checks, and what each one requires (* may be waived):"
     for topic, checks in checks_by_topic().items():
         yield f"\n{topic}:"
@@ -120,6 +132,9 @@ def _list() -> Iterator[str]:
     yield from _paragraph("", "Stages, in the order of an upgrade, followed by those of rollbacks and maintenance:")
     for name, what in STAGES.items():
         yield from wrap_text(f"  {name:<{width}}  ", what, sys.stdout)
+    yield "\nPages of the manual:"
+    for name, title in manual.titles().items():
+        yield from wrap_text(f"  {name:<{width}}  ", title, sys.stdout)
 
 
 def _check(check: Check) -> Iterator[str]:
@@ -140,18 +155,6 @@ def _repair_step(name: str, title: str) -> Iterator[str]:
 
     comment = node.bundle()[f"actions/{name}.sh"].decode().partition("\n\n")[0].splitlines()[1:]
     yield from _head(name, "step of a repair", title, " ".join(line.lstrip("#") for line in comment))
-
-
-def _drain_waiver() -> Iterator[str]:
-    why = """Kubernetes does not support upgrading a kubelet to another minor version while it runs your pods: the new
-    one may restart or reject them. For what a drain does, see the step drain-node."""
-    yield from _head(DRAIN, "rule for plans", "A kubelet changes its minor version only on a drained node.", why)
-    yield from _pair("waive", "plan --no-drain --waive-until YYYY-MM-DD, or `drain: false` in a policy or in its pools")
-    yield from _pair(
-        "limits",
-        "see the checks undrained-hops, undrained-pods and pod-readmission. Reboots, operating system updates, "
-        "containerd upgrades and rollbacks always drain",
-    )
 
 
 def _read(check: Check) -> str:
@@ -266,4 +269,8 @@ def _pair(key: str, words: str) -> Iterator[str]:
 
 
 def _paragraph(prefix: str, text: str) -> list[str]:
-    return wrap_after(prefix, " ".join(text.split()), min(columns_of(sys.stdout) or _WIDTH, _WIDTH))
+    return wrap_after(prefix, " ".join(text.split()), _width())
+
+
+def _width() -> int:
+    return min(columns_of(sys.stdout) or _WIDTH, _WIDTH)

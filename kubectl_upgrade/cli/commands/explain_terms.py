@@ -1,14 +1,14 @@
-"""The warnings of a review and the fields of plans and policies, for `explain`."""
+"""The terms of the glossary, the warnings of a review and the fields of plans and policies, for `explain`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kubectl_upgrade.cli.manual import definitions
 from kubectl_upgrade.cli.policy.schema import schema as policy_schema
 from kubectl_upgrade.planfile.schema import schema as plan_schema
 from kubectl_upgrade.report.plan_warnings.base import REFUSED
-from kubectl_upgrade.report.plan_warnings.meanings import MEANINGS
 from kubectl_upgrade.steps import STEPS
 
 
@@ -21,8 +21,10 @@ class Term(NamedTuple):
 
 
 def terms() -> Iterator[Term]:
-    """All warnings and fields. A field without a description refers to the reference."""
-    for name, meaning in MEANINGS.items():
+    """All terms, warnings and fields. A field without a description refers to the reference."""
+    for name, meaning in definitions("reference/glossary").items():
+        yield Term(name, "term", meaning)
+    for name, meaning in definitions("reference/warnings").items():
         kind = name.partition("/")[0]
         allow = "It cannot be allowed." if kind in REFUSED else f"`validate --strict --allow {name}` accepts it."
         yield Term(kind, "warning", f"{meaning} {allow}")
@@ -32,6 +34,6 @@ def terms() -> Iterator[Term]:
             if owner in steps:
                 kind, otherwise = f"field of the step {steps[owner]}", f"see `explain {steps[owner]}`"
             else:
-                kind, otherwise = f"field of {owner} in a {file}", f"see docs/reference/{page}.md"
+                kind, otherwise = f"field of {owner} in a {file}", f"see `explain reference/{page}`"
             for name, field in definition.get("properties", {}).items():
                 yield Term(name, kind, field.get("description", otherwise))
