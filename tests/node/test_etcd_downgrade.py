@@ -12,7 +12,7 @@ from tests.support.node.machine import KEEP
 MANIFEST = "/etc/kubernetes/manifests/etcd.yaml"
 HOPS = pytest.mark.parametrize(("newer", "older"), [("3.6", "3.5"), ("3.7", "3.6")])
 # What the trial of a rollback does with etcd. The images are directories with its binaries.
-TRIAL = f"""set -u; UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include trial-components trial-errors
+TRIAL = f"""set -u; UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include trial-errors trial-webhooks
 trial_dir=/trial backup=yes new_snapshot=yes version=v1.33.4 emulated=
 not_tried() {{ fail "$1" nothing; }}
 mount_image() {{ mount --bind "/images/${{1##*:}}" "$2"; }}

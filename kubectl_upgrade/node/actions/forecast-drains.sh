@@ -5,7 +5,7 @@
 # if the copy cannot run here, a line `Not tried: …` says why.
 
 . "${0%/*}/../lib/action.sh"
-include trial-stages trial-components trial-errors trial-relay trial-snapshot watch
+include trial-stages trial-components trial-errors trial-relay trial-snapshot trial-webhooks watch
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1

@@ -12,7 +12,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
-include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot
+include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot trial-webhooks
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -98,6 +98,7 @@ run_components() {
         if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else description=$(describe_copy "$revision"); fi
     fi
     require_etcd_write
+    try_webhook_settings
     remove_webhooks
     try_watch_cache_sizes
     if [ -n "$read_here" ]; then

@@ -4,7 +4,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include repair-data trial-stages trial-components pem container-runtime error-logs image-files kubeconfig pod-root private-disk
-include repair repair-database repair-member trial-capacity trial-data trial-sockets
+include repair repair-database repair-member trial-capacity trial-data trial-sockets trial-webhooks
 
 # shellcheck disable=SC2034 # the trial's libraries expect them
 backup='' emulated='' new_snapshot='' version='' without_trial=''

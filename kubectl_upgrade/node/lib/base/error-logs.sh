@@ -1,7 +1,7 @@
 # Find the cause of a failure in the log of a Kubernetes component.
 
 strip_klog_header() {
-    sed 's/^[EFIW][0-9]\{4\} [0-9:.]* *[0-9]* [^]]*] //; s/^"command failed" err=//'
+    sed 's/^[EFIW][0-9]\{4\} [0-9:.]* *[0-9]* [^]]*] //; s/^"command failed" err=\(< \)\{0,1\}//'
 }
 
 # etcd, its tools and the API server quote a record that they cannot decode, which may be a Secret. The client would redact it, but
@@ -16,6 +16,9 @@ omit_records() {
 # them and still be one. So this may print nothing.
 fatal_line() {
     awk '
+        # klog indents the lines of a long error below `err=<`.
+        in_long_error && sub(/^\t/, " ") { fatal = fatal $0; next }
+        { in_long_error = /"command failed" err=<$/ }
         /^I[0-9][0-9][0-9][0-9] |^[{]"level":"(info|debug)"|level=(info|debug)/ ||
         /^Flag --.* deprecated|^(Start|Stop)(ed|ing|ped|ping) .*kubelet/ {
             if (last !~ /^E[0-9][0-9][0-9][0-9] |"level":"error"|level=error/) last = ""

@@ -1,7 +1,7 @@
 # The root file system of a static pod's container, built for a trial.
 # `trial_dir` is the trial's directory (trial-stages.sh).
 
-include image-files
+include image-files static-pod
 
 # remove_links ROOT PATH: remove the image's absolute symbolic links along PATH. Outside a chroot they would lead to the node's
 # own files; /var/run is such a link in many images.
@@ -84,6 +84,11 @@ pod_search_path() {
     local binaries
     binaries=$(cat "$trial_dir/$1/binaries" 2>/dev/null)
     echo "/usr/local/sbin:$PATH${binaries:+:$binaries}"
+}
+
+# trial_flag COMPONENT NAME
+trial_flag() {
+    sed -n 's/^word //p' "$trial_dir/$1/pod" | flag_value "$2"
 }
 
 # volume_path FILE NAME, volume_type FILE NAME

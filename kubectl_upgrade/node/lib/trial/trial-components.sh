@@ -234,27 +234,6 @@ remove_application_pods() {
     trial_etcdctl del "$pods/kube-system0" "${pods}0" >/dev/null 2>&1
 }
 
-# Webhooks are unreachable in a trial. With failurePolicy Fail they would reject the API server's own writes, so they are deleted from
-# the copy. Conversion webhooks are turned off, or their custom resources could not be read.
-remove_webhooks() {
-    local key value_file
-    remove_from_copy mutatingwebhookconfigurations validatingwebhookconfigurations
-    mkdir -p "$trial_dir/definitions"
-    trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" |
-        awk -v folder="$trial_dir/definitions" '
-        /^\// { key = $0 }
-        sub(/"conversion":{"strategy":"Webhook"/, "\"conversion\":{\"strategy\":\"None\"") {
-            file = folder "/" ++count
-            print >file
-            close(file)
-            print file, key
-        }
-    ' >"$trial_dir/converted"
-    while read -r value_file key; do
-        trial_etcdctl put "$key" >/dev/null
-    done <"$trial_dir/converted"
-}
-
 # Print the most memory that the components have used so far, without mapped files, which the kernel can drop.
 memory_mib() {
     cat "$trial_dir"/etcd/root/proc/[0-9]*/status 2>/dev/null |

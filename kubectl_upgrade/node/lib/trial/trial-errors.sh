@@ -92,7 +92,7 @@ require_etcd_write() {
 configured_files() {
     local file
     sed -n 's,^word --[^=]*=\(/.*\),\1,p' "$trial_dir/$1/pod" | sort -u | while IFS= read -r file; do
-        case $file in "$(certificates_directory)"/* | /etc/kubernetes/*.conf | *.log) continue ;; esac
+        case $file in "$(certificates_directory)"/* | */controller-manager.conf | */scheduler.conf | *.log) continue ;; esac
         [ ! -f "$file" ] || printf ', %s' "$file"
     done
 }

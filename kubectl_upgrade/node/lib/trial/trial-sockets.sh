@@ -3,13 +3,13 @@
 # The action defines:
 #   not_tried WHY  end the action without a trial
 
-include static-pod yaml
+include pod-root yaml
 
 # close_sockets COMPONENT: cover all sockets in its volumes, except for those of the KMS plugins and the signer of service account
 # tokens, without which an API server does not start. Its flags stay, so that it still validates its egress configuration.
 close_sockets() {
     local root="$trial_dir/$1/root" needed path socket
-    if _tunnels_to_etcd "$root$(_trial_flag "$1" egress-selector-config-file)"; then
+    if _tunnels_to_etcd "$root$(trial_flag "$1" egress-selector-config-file)"; then
         not_tried "the API server reaches etcd through an egress proxy, which would connect the trial to the live etcd"
     fi
     needed=$(_needed_sockets "$1")
@@ -22,17 +22,12 @@ close_sockets() {
     done || not_tried "the sockets in the volumes of $1 cannot be isolated"
 }
 
-# _trial_flag COMPONENT NAME
-_trial_flag() {
-    sed -n 's/^word //p' "$trial_dir/$1/pod" | flag_value "$2"
-}
-
 # _needed_sockets COMPONENT: print their file names. Their directories may be spelled in several ways, such as /run and /var/run.
 _needed_sockets() {
     local root="$trial_dir/$1/root" path
     {
-        _trial_flag "$1" service-account-signing-endpoint
-        grep -so "unix://[^\"',}[:space:]]*" "$root$(_trial_flag "$1" encryption-provider-config)"
+        trial_flag "$1" service-account-signing-endpoint
+        grep -so "unix://[^\"',}[:space:]]*" "$root$(trial_flag "$1" encryption-provider-config)"
     } | while IFS= read -r path; do
         basename "$(readlink -m "$root/${path#unix://}")"
     done
