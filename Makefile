@@ -61,6 +61,7 @@ schema: dev  ## Regenerate schemas/ from the types
 
 docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.checks_page
+	$(BIN)/python -m tools.commands_page
 	$(BIN)/python -m tools.steps_page
 	$(BIN)/python -m tools.compatibility_page
 	$(BIN)/python -m tools.plan_page

@@ -3,8 +3,6 @@ site_name: kubectl upgrade-cp
 site_description: Upgrade kubeadm clusters from a plan that you review first
 repo_url: !ENV [REPOSITORY_URL, null]
 hooks: [tools/repository_links.py]
-# The pages directly in docs/ only point to new ones. Messages of earlier releases name them.
-not_in_nav: /*.md
 validation:
   omitted_files: warn
   links: {anchors: warn, not_found: warn, unrecognized_links: warn, absolute_links: warn}
@@ -30,14 +28,15 @@ markdown_extensions:
 - pymdownx.highlight
 - pymdownx.superfences
 nav:
-- Home: index.md
+- Home:
+  - README.md
+  - About the plugin: about.md
+  - Update from an earlier commit: updating.md
 - Guides:
   - Getting started:
     - Your first upgrade: guides/first-upgrade.md
-    - How an upgrade works: guides/upgrade.md
     - Upgrade a production cluster: guides/production.md
     - Installation: guides/install.md
-    - Update from an earlier commit: guides/updating.md
     - Access and settings: guides/access.md
     - Coming from another tool: guides/coming-from.md
   - Planning:
@@ -64,7 +63,7 @@ nav:
     - Campaigns, Jobs and CI: guides/campaigns.md
     - Fleets: guides/fleets.md
 - Reference:
-  - reference/index.md
+  - Commands: reference/commands.md
   - Glossary: reference/glossary.md
   - Exit codes: reference/exit-codes.md
   - Accepting a risk: reference/accepting-risks.md
@@ -101,8 +100,10 @@ nav:
   - Benchmarks: reference/benchmarks.md
 - Internals:
   - Architecture: internals/architecture.md
+  - A worker's path through apply: internals/worker-path.md
   - Extending the plugin: internals/extending.md
   - Shell scripts for nodes: internals/shell.md
+  - The rules of the health gate: internals/health-rules.md
   - How connections are held: internals/holding-connections.md
   - The test suites: internals/testing.md
   - The proof: internals/proof.md

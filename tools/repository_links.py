@@ -1,4 +1,4 @@
-"""mkdocs hooks: the README is the site's first page, and links out of docs/ point to the repository if it has a URL."""
+"""mkdocs hooks: the README is a page of the site, and links out of docs/ point to the repository if it has a URL."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _LOG = logging.getLogger("mkdocs.hooks.repository_links")
 def on_files(files: Files, config: MkDocsConfig, **_: object) -> None:
     """Called by mkdocs when it has found the pages."""
     readme = re.sub(r"\]\((?!https:|docs/)", "](../", (_ROOT / "README.md").read_text())
-    files.append(File.generated(config, "index.md", content=readme.replace("](docs/", "](")))
+    files.append(File.generated(config, "about.md", content=readme.replace("](docs/", "](")))
 
 
 def on_page_markdown(markdown: str, page: Any, config: MkDocsConfig, **_: object) -> str:

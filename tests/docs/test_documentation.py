@@ -15,11 +15,11 @@ from kubectl_upgrade.model import errors
 from kubectl_upgrade.rules import known_minors
 from kubectl_upgrade.steps import CURRENT_STEPS, RETIRED_STEPS
 from tests.cli.program import run_program
-from tools import compatibility_page, plan_page, rules_page, steps_page
+from tools import commands_page, compatibility_page, plan_page, rules_page, steps_page
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-PAGES = sorted(DOCS.glob("*/*.md"))
+PAGES = sorted(DOCS.rglob("*.md"))
 CONSOLE = [
     block
     for file in (ROOT / "README.md", *PAGES)
@@ -27,9 +27,15 @@ CONSOLE = [
 ]
 
 
-@pytest.mark.parametrize("made", [compatibility_page, plan_page, rules_page, steps_page])
+@pytest.mark.parametrize("made", [commands_page, compatibility_page, plan_page, rules_page, steps_page])
 def test_generated_pages_are_current(made: ModuleType) -> None:
     assert made.PUBLISHED.read_text() == made.page(), "run make docs"
+
+
+def test_the_page_of_commands_has_every_flag_that_is_meant_to_be_used() -> None:
+    text = commands_page.page()
+    assert re.findall(r"^## (.+)$", text, re.MULTILINE) == [*COMMANDS]
+    assert [flag for flag in ("--no-drain", "--ssh-jump", "--repair", "--take-over") if flag not in text] == []
 
 
 def test_every_step_and_minor_has_its_section() -> None:
@@ -73,7 +79,7 @@ def test_pages_named_in_messages_and_outside_the_site_exist() -> None:
     assert named - existing == set()
 
 
-@pytest.mark.parametrize("page", ["architecture.md", "extending.md", "shell.md"])
+@pytest.mark.parametrize("page", ["architecture.md", "extending.md", "shell.md", "worker-path.md"])
 def test_modules_named_for_contributors_exist(page: str) -> None:
     """Their paths are relative to the repository or to the package. `my-…` is a placeholder."""
     named = re.findall(r"`([\w/]+/(?!my-)[\w-]+\.(?:py|sh))`", (DOCS / "internals" / page).read_text())
@@ -100,11 +106,10 @@ def test_commands_have_the_documented_flags() -> None:
     assert seen > 30
 
 
-def test_durations_in_the_readme_come_from_the_benchmarks() -> None:
-    duration = re.compile(r"\b(?:[\d.]+ to )?[\d.]+ (?:ms|s|min)\b")
-    prose = re.sub(r"```console.*?```", "", (ROOT / "README.md").read_text(), flags=re.DOTALL)
-    quoted = set(duration.findall(prose))
-    measured = set(duration.findall((DOCS / "reference/benchmarks.md").read_text()))
+def test_figures_in_the_readme_come_from_the_benchmarks() -> None:
+    figure = re.compile(r"\b[\d.]+ (?:ms|s|min|of [\d,]+)\b")
+    quoted = set(figure.findall((ROOT / "README.md").read_text()))
+    measured = set(figure.findall((DOCS / "reference/benchmarks.md").read_text()))
     assert quoted
     assert quoted <= measured
 
@@ -116,10 +121,14 @@ def test_no_file_claims_an_address_of_the_project() -> None:
     assert [file.name for file in files if "kubectl-upgrade-cp/kubectl-upgrade-cp" in file.read_text()] == []
 
 
-def test_the_index_leads_to_every_page() -> None:
-    index = DOCS / "reference/index.md"
+def test_the_front_page_leads_to_every_page() -> None:
+    index = DOCS / "README.md"
     linked = {(index.parent / path).resolve() for path in re.findall(r"\]\(([^)#]+)", index.read_text())}
     assert [page.name for page in PAGES if page != index and page.resolve() not in linked] == []
+
+
+def test_the_roles_can_still_be_applied_from_the_path_that_earlier_commits_printed() -> None:
+    assert (DOCS / "rbac.yaml").read_text() == (DOCS / "samples/rbac.yaml").read_text()
 
 
 def test_the_table_of_exit_codes_has_the_code_of_every_error() -> None:

@@ -20,7 +20,7 @@ def test_the_generated_tables_are_current():
     tables = page.tables()
     for file in page.PUBLISHED:
         assert file.read_text() == page.with_tables(file.read_text(), tables), "run make docs"
-    assert page.GENERATED.findall(page.SUMMARY.read_text() + page.PAGE.read_text()) == list(tables)
+    assert page.GENERATED.findall("".join(file.read_text() for file in reversed(page.PUBLISHED))) == list(tables)
 
 
 def test_only_the_generated_tables_name_scenarios():

@@ -49,6 +49,12 @@ def _coverage(passed: list[Scenario]) -> Iterator[str]:
         yield _row(kind, *(", ".join(one for one in traits if one in column) for column in columns))
 
 
+def _untested(passed: list[Scenario]) -> str:
+    has_run = RUN_ONCE | {trait for scenario in passed for trait in scenario.traits}
+    never = ", ".join(trait for traits in TRAITS.values() for trait in traits if trait not in has_run)
+    return f"**Never tested:** {never}."
+
+
 def _scenarios(passed: list[Scenario], results: Results) -> Iterator[str]:
     yield _head("Scenario", "Cluster", "What it proves", "Last pass")
     for scenario in passed:
@@ -79,6 +85,7 @@ def tables() -> dict[str, str]:
     passed_suites = [one for one in suites if results.last_pass(one)]
     waiting_suites = [one for one in suites if one not in passed_suites]
     lines = {
+        "untested": [_untested(passed)],
         "coverage": _coverage(passed),
         "scenarios": [_without_pass([one.name for one in waiting]), "", *_scenarios(passed, results)],
         "suites": [_without_pass([one.name for one in waiting_suites]), "", *_suites(passed_suites, results)],
