@@ -18,6 +18,7 @@ import pyte
 import pytest
 
 from kubectl_upgrade.cli.commands.demo import REVIEW_SECONDS
+from tests.cli.program import run_program
 from tools.record_demo import ROW, ROWS
 
 APPLY = "$ kubectl upgrade-cp apply"
@@ -86,3 +87,10 @@ def test_the_animation_shows_the_review_and_ends_with_the_result():
     assert reviewing >= REVIEW_SECONDS - 2
     assert all(any(text in "".join(rows) for rows in frames.values()) for text in ("BLOCKS", "continuing run"))
     assert "Upgraded 6 nodes" in " ".join(frames[max(frames)][-2:])
+
+
+@pytest.mark.slow
+def test_a_rehearsal_does_not_mention_a_downloads_directory_that_nobody_passed():
+    done = run_program("rehearse", "--pace", "0", Path(__file__).parents[2] / "plans/single-control-plane.yaml")
+    assert done.returncode == 0
+    assert "--downloads-dir" not in done.stdout + done.stderr

@@ -204,7 +204,7 @@ async def _apply(
     _print_windows(model, plan)
     last: UpgradeError | None = None
     for _ in range(_pauses(plan) + _MAX_FAILURES):
-        world = replace(simulated_world(model), downloads=SimulatedDownloads())
+        world = replace(simulated_world(model), downloads=SimulatedDownloads() if plan.downloads else None)
         try:
             with show(world.clock, plan) as watch:
                 apply_options = ApplyOptions(who="rehearsal", watch=faults.watching(watch), stop=Stop())
