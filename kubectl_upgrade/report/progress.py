@@ -20,7 +20,11 @@ from kubectl_upgrade.engine.run_state.events import (
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.report.durations import DurationEstimate
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Target
+
+# a step is late after this multiple of its expected time
+_LATE = 1.5
 
 
 @dataclass(slots=True)
@@ -106,6 +110,16 @@ class ProgressTracker:
     def expected(self, one: TargetInProgress) -> float:
         """Expected seconds for the target's step; 0 before its first step."""
         return self._estimate.step(one.target, one.step) if one.step else 0.0
+
+    def is_late(self, target: TargetInProgress, now: float) -> bool:
+        """Whether the target's step has taken clearly longer than expected."""
+        usual = self.expected(target)
+        return bool(usual) and now - target.since > max(usual * _LATE, usual + 10)
+
+    def drain_of(self, target: TargetInProgress) -> DrainNode | None:
+        """The target's current step, if that is a drain."""
+        step = self._stages[self.number - 1][1].steps[target.number - 1].step if target.number else None
+        return step if isinstance(step, DrainNode) else None
 
     def left(self, now: float) -> float:
         """The expected seconds until the end. A step that is already late counts as nearly finished."""

@@ -95,10 +95,18 @@ def test_progress_fits_the_terminal(width: int) -> None:
     last = _screen(width, 24, events).rpartition("v1.37.3/workers, stage")[2]
     shown = last.partition("\x1b")[0]
     golden.check_lines(shown, "w1")
-    golden.check_lines(shown, "18 s", "6 s")
+    golden.check_lines(shown, "18 s", "15 min")
     assert "waiting: PDB shop/web" in shown
     golden.check_lines(shown, "7 s")
     assert max(map(len, shown.splitlines())) <= width
+
+
+def test_a_blocked_drain_shows_its_timeout_instead_of_its_estimate() -> None:
+    blocked = [*_batch(1), (569.0, StepWaits(_step("w1"), "a PDB"))]
+    shown = _screen(100, 24, blocked).rpartition("v1.37.3/workers, stage")[2].partition("\x1b")[0]
+    golden.check_lines(shown, "left")
+    golden.check_lines(shown, "9 min 27 s", "15 min", "2 h")
+    assert "about" not in shown
 
 
 def test_a_batch_of_200_leaves_room_for_the_rest() -> None:
@@ -117,7 +125,7 @@ def test_the_display_is_updated_without_events() -> None:
 
         class Terminal(io.StringIO):
             def write(self, text: str) -> int:
-                if "1 min 38 s of about 6 s" in text:
+                if "1 min 38 s" in text:
                     late.set()
                 return super().write(text)
 

@@ -35,8 +35,6 @@ _MINUTE = 60
 _OTHER_LINES, _LEAST_TARGET_LINES = 8, 3
 _NARROW = 60
 _TIME_WIDTH = len("00:00:00  ")
-# a step is shown as late after this multiple of its expected time
-_LATE = 1.5
 _STYLES = {"done": "green", "skipped": "yellow", "failed": "bold red", "stopped": "yellow"}
 
 
@@ -142,10 +140,11 @@ class LiveProgress:
     def _live_part(self) -> Iterator[RenderableType]:
         tracker, now = self._tracker, self._clock.monotonic()
         passed, left = now - tracker.began, tracker.left(now)
+        is_late = any(tracker.is_late(target, now) for target in tracker.at_work.values())
         yield Text()
         yield _sides(
             f"{tracker.stage or 'locking the cluster'}, stage {max(1, tracker.number)} of {tracker.stages}",
-            f"{duration(passed)}, about {_rough(left)} left",
+            f"{duration(passed)}, {'at least' if is_late else 'about'} {_rough(left)} left",
             self._console.width,
         )
         yield self._bar(passed / (passed + left))
@@ -165,8 +164,11 @@ class LiveProgress:
 
     def _at_work(self, one: TargetInProgress, now: float) -> Iterator[RenderableType]:
         passed, usual = now - one.since, self._tracker.expected(one)
-        late = bool(usual) and passed > max(usual * _LATE, usual + 10)
+        late = self._tracker.is_late(one, now)
         elapsed = duration(passed) + (f" of about {_rough(usual)}" if usual > 1 else "")
+        if late and (drain := self._tracker.drain_of(one)):
+            limits = dict.fromkeys(map(duration, (drain.timeout_seconds, drain.cap_seconds)))
+            elapsed = f"{duration(passed)}, timeout {' to '.join(limits)}"
         number = f" ({one.number}/{one.of})" if one.number and self._console.width >= _NARROW else ""
         yield _sides(f"{one.target}  {one.title}{number}", elapsed, self._console.width, "yellow" if late else "cyan")
         if one.said:
