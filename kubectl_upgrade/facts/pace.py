@@ -19,6 +19,8 @@ class Pace:
     etcd_bytes: int = 0
     answer_seconds: float = 0
     """how long the fastest control plane took to report the facts for `apply`"""
+    prepared: frozenset[str] = frozenset()
+    """the versions whose trial `prepare` has passed on a control plane, which follows the downloads"""
 
 
 def pace_of(facts: Facts, *, timed: bool) -> Pace:
@@ -33,4 +35,5 @@ def pace_of(facts: Facts, *, timed: bool) -> Pace:
         grace_seconds=grace,
         etcd_bytes=max((host.etcd.db_size for host in hosts if isinstance(host.etcd, Etcd)), default=0),
         answer_seconds=min(answers, default=0),
+        prepared=frozenset().union(*(host.system.prepared for host in hosts if not isinstance(host.system, Unknown))),
     )

@@ -77,6 +77,8 @@ class System:
     failed_units: tuple[str, ...] = ()
     """failed systemd units of the kubelet, of container runtimes and of package tools"""
     kept: tuple[KeptDirectory, ...] = ()
+    prepared: tuple[str, ...] = ()
+    """the versions whose trial by `prepare` is still valid"""
     missing_binaries: tuple[str, ...] = ()
     """binaries that steps may call and that are not installed"""
     noexec_mount: str = ""

@@ -9,12 +9,15 @@ from kubectl_upgrade.engine.gates.observation import observation_seconds
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Target, Worker
 
 # stands for the time that a target spends outside its steps, in a stage that changes it
 GATE = "gate"
 # seconds for a step that the plan renames with `as`, and outside the steps of a harmless stage
 _SHORT = 1.0
+# a drain or a gate that took this much longer than the others was stuck, and says nothing about the next one
+_STUCK_SECONDS = 120
 
 
 class DurationEstimate:
@@ -23,7 +26,7 @@ class DurationEstimate:
     def __init__(self, plan: Plan) -> None:
         self._control_planes = frozenset(node.name for node in plan.control_planes)
         self._pools = {pool.name: len(pool.nodes) for pool in plan.pools}
-        self._measured: dict[tuple[str, bool], tuple[float, int]] = {}
+        self._measured: dict[tuple[str, bool], tuple[float, int, float]] = {}
         self._expected: dict[tuple[str, bool], float] = {(GATE, True): 3.0}
         stages = [stage for hop in plan.hops for stage in hop.stages]
         self._last_disruptive = next((one for one in reversed(stages) if _is_disruptive(one)), None)
@@ -35,12 +38,15 @@ class DurationEstimate:
     def learn(self, target: str, step: str, seconds: float) -> None:
         """Record how long a step took on a target."""
         key = step, target in self._control_planes
-        total, count = self._measured.get(key, (0.0, 0))
-        self._measured[key] = total + seconds, count + 1
+        total, count, longest = self._measured.get(key, (0.0, 0, 0.0))
+        self._measured[key] = total + seconds, count + 1, max(longest, seconds)
 
     def measured(self, step: str, *, control_plane: bool) -> float | None:
         """The average of what `learn` has recorded, if anything."""
-        total, count = self._measured.get((step, control_plane), (0.0, 0))
+        total, count, longest = self._measured.get((step, control_plane), (0.0, 0, 0.0))
+        others = (total - longest) / max(count - 1, 1)
+        if step in {DrainNode.NAME, GATE} and longest > others + _STUCK_SECONDS:
+            total, count = total - longest, count - 1
         return total / count if count else None
 
     def step(self, target: str, step: str) -> float:

@@ -16,7 +16,7 @@ from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.report.durations import GATE, DurationEstimate
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.binaries import FetchPackages, PullImages, TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
@@ -24,6 +24,7 @@ from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target
+from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import Json
 
 # what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it
@@ -36,6 +37,8 @@ _MOST_SLOWNESS = 10
 _KUBEADM_AFTER_RESTART_SECONDS = 6
 # the line does not mention what adds less to a step
 _NOTICEABLE_SECONDS = 2
+# what `prepare` leaves nothing to do for, in the first hop
+_PREPARED_STEPS = FetchPackages, PullImages, UploadFiles, TryControlPlane
 _TYPICAL = "typical step durations"
 
 
@@ -53,13 +56,15 @@ def estimate(
     ]
     timed, durations, basis = _timed(plan, earlier), DurationEstimate(plan), dict[str, None]()
     steps: dict[bool, dict[str, float]] = {True: {}, False: {}}
+    is_prepared = bool(pace and plan.hops and str(plan.hops[0].to) in pace.prepared)
     for control_plane, expected in steps.items():
         for stage, step, names in _steps(stages, control_plane=control_plane):
             if (measured := timed.measured(step.NAME, control_plane=control_plane)) is not None:
                 parts = {"the last run": measured}
             else:
                 parts = dict(_parts(stage, step, names, pace or Pace(), control_plane=control_plane))
-            expected[step.NAME] = round(sum(parts.values()), 1)
+            saved = 1 / len(plan.hops) if is_prepared and isinstance(step, _PREPARED_STEPS) else 0
+            expected[step.NAME] = round(sum(parts.values()) * (1 - saved), 1)
             basis |= {what: None for what, seconds in parts.items() if seconds >= _NOTICEABLE_SECONDS}
         if (gate := timed.measured(GATE, control_plane=control_plane)) is not None:
             expected[GATE] = round(gate, 1)
@@ -68,6 +73,7 @@ def estimate(
     each = [durations.target(stage, control_plane=False) for stage, _ in stages if stage.works_on_pool]
     per_worker = f" ({duration(max(each))} per worker)" if each else ""
     line = f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}, from {_listed([*basis] or [_TYPICAL])}"
+    line += ", less what prepare has done" if is_prepared else ""
     return Estimate(seconds=round(seconds), line=line, control_planes=steps[True], others=steps[False])
 
 

@@ -15,6 +15,7 @@ from typing import TypeAlias
 from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.ended_work import ENDED_ON_REQUEST
 from kubectl_upgrade.model.kept_settings import RESTORABLE
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
@@ -121,6 +122,7 @@ async def try_control_plane(action: Action, version: str, *further: str) -> None
         if not any(re.fullmatch(f"{_BACKUP}|{_EMULATED}", word) for word in further):
             config_maps = reads and "add-ons=stay" not in further
             documents.report_control_plane(action, Version.parse(version), config_maps=config_maps)
+        action.node.prepared_version = version if PREPARE_RUN_ID.startswith(action.short_run_id) else ""
         etcd = "" if action.cluster.configuration.etcd == "external" else "etcd, "
         action.log(Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start"))
         if reads and not any(re.fullmatch(_BACKUP, word) for word in further):

@@ -279,6 +279,8 @@ def _system(cluster: ModelCluster, node: Node) -> list[str]:
         lines.append(f"kubelet-seconds {_DAY}")
     lines += [f"lock {lock}" for lock in health.locks]
     lines.append("dpkg yes")
+    if node.prepared_version:
+        lines.append(f"prepared {node.prepared_version}")
     lines += [f"broken {package}" for package in health.broken]
     return lines
 

@@ -255,6 +255,7 @@ class Node(NodeWithHelper):
     """how long its next boot takes; 0: as long as usual"""
     uploads: set[str] = field(default_factory=set)
     """the paths of the files that it has received"""
+    prepared_version: str = ""
     fetched: set[Version] = field(default_factory=set)
     """versions whose packages were downloaded"""
     kept_kubelet: Version | None = None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.system import KeptDirectory, System
 from tests.node.binaries import install_binaries
 from tests.support.checks import findings_of, with_host
@@ -171,6 +172,15 @@ def test_leftover_folders_of_runs_are_listed(bare: Machine) -> None:
     bare.write(f"/var/lib/upgrade-cp/keep-{'a' * 32}/holds", "kubelet\n")
     bare.write(f"/var/lib/upgrade-cp/keep-{'b' * 32}/holds", "")
     assert system(bare).kept == (KeptDirectory(run="a" * 32, holds=True), KeptDirectory(run="b" * 32, holds=False))
+
+
+def test_only_a_recent_trial_of_prepare_counts_as_prepared(bare: Machine) -> None:
+    assert system(bare).prepared == ()
+    kept = f"/var/lib/upgrade-cp/keep-{PREPARE_RUN_ID}"
+    for path in (f"{kept}/tried-v1.37.3-as-1.36", f"{kept}/tried-v1.37.1", f"{kept[:-1]}a/tried-v1.37.2"):
+        bare.write(path, "")
+    bare.must(f"touch -d '8 days ago' {kept}/tried-v1.37.1")
+    assert system(bare).prepared == ("v1.37.3",)
 
 
 def test_the_kubelets_range_of_user_ids_is_read(bare: Machine) -> None:

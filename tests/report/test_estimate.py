@@ -5,10 +5,14 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.cli.commands.apply import perform
+from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.events import Estimate, StageBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.facts.pace import Pace, pace_of
+from kubectl_upgrade.model.journal_entry import Entry, encode_entry
+from kubectl_upgrade.model.journal_event import StepDone
 from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.estimate import estimate
 from kubectl_upgrade.report.progress import ProgressTracker
@@ -112,6 +116,38 @@ async def test_a_resumed_run_estimates_what_is_left():
     left, _ = await _apply(operator, plan)
     assert "replace-control-plane" not in left.control_planes
     assert 0 < left.seconds < estimate(plan).seconds / 2
+
+
+async def test_it_leaves_out_what_prepare_has_done():
+    operator = Operator(sample(1, 1))
+    plan = await operator.plan()
+
+    async def estimated():
+        return estimate(plan, (await examine(operator.world(), plan)).pace)
+
+    before = await estimated()
+    await Preparation(world=operator.world(), plan=plan, watch=lambda _: None, stop=Stop()).prepare()
+    after = await estimated()
+    shorter = {step for step, seconds in after.control_planes.items() if seconds < before.control_planes[step]}
+    assert shorter == {"fetch-packages", "pull-images", "try-control-plane"}
+    assert after.seconds < before.seconds - 30
+    golden.check(after.line, "prepare")
+
+
+async def test_prepare_shortens_only_the_first_hop_of_its_own_version():
+    plan = await _plan(to="v1.36.3")
+    whole = estimate(plan).control_planes["pull-images"]
+    assert estimate(plan, Pace(prepared=frozenset({"v1.35.4"}))).control_planes["pull-images"] == whole / 2
+    assert estimate(plan, Pace(prepared=frozenset({"v1.35.3"}))) == estimate(plan)
+
+
+@pytest.mark.parametrize(
+    ("drains", "expected"), [([590], 6), ([590, 20], 20), ([20, 590, 30], 25), ([590, 570], 580), ([50], 50)]
+)
+async def test_one_stuck_drain_is_not_expected_again(drains, expected):
+    events = [StepDone(f"v1.35.4/workers/w{number}/drain-node", seconds=took) for number, took in enumerate(drains)]
+    earlier = [encode_entry(Entry("2026-01-01T00:00:00.000+00:00", event)) for event in events]
+    assert estimate(await _plan(), earlier=earlier).others["drain-node"] == expected
 
 
 async def test_the_remaining_time_on_a_terminal_starts_at_the_estimate():

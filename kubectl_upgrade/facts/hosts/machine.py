@@ -90,6 +90,7 @@ def system(lines: Lines) -> System:
         locks=tuple(map(_lock, lines.all("lock"))),
         failed_units=lines.all("failed"),
         kept=tuple(map(_kept, lines.all("kept"))),
+        prepared=lines.all("prepared"),
         missing_binaries=lines.all("missing"),
         noexec_mount="".join(lines.all("noexec")),
         denied=tuple(map(_denied, lines.all("denied"))),

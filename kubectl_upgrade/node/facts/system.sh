@@ -132,4 +132,7 @@ if mode=$(kube_proxy_mode); then echo "kube-proxy-mode $mode"; fi
 locks
 packages
 kept
+# prepared VERSION: `prepare` has passed its trial, recently enough for `apply` to skip it (trial-data.sh)
+find "/var/lib/upgrade-cp/keep-$(printf %032d 0)" -maxdepth 1 -name 'tried-*' -mtime -7 2>/dev/null |
+    sed 's/.*tried-/prepared /; s/-as-.*//'
 exit 0
