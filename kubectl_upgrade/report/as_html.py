@@ -26,7 +26,6 @@ from kubectl_upgrade.report.run_summary import (
     how_apply_ended,
     interruptions,
     needing_attention,
-    nodes_done,
     record_lines,
     working_seconds,
 )
@@ -83,16 +82,13 @@ def _header(report: RunReport) -> Element:
 
 
 def _figures(report: RunReport) -> Element:
-    done, planned = nodes_done(report)
-    workers = sum(target.role == "worker" for target in report.targets)
+    done, planned = report.nodes
+    roles = Counter(target.role for target in report.targets)
+    nodes = f"{several(roles['control plane'], 'control plane')}, {several(roles['worker'], 'worker')}"
     left = interruptions(report)
     figures = (
         ("Run time", duration(report.seconds), _span(report)),
-        (
-            "Nodes done",
-            f"{done} of {planned}",
-            f"{several(planned - workers, 'control plane')}, {several(workers, 'worker')}",
-        ),
+        ("Nodes done", f"{done} of {planned}", nodes),
         ("API", api_availability(report), _requests(report)),
         ("Interruptions", str(len(left)) if left else "none", _kinds(report, left)),
     )

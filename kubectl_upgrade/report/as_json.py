@@ -14,7 +14,6 @@ from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.report.node_changes import NodeChanges, node_changes
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.run_report import RunReport
-from kubectl_upgrade.report.run_summary import nodes_done
 from kubectl_upgrade.report.stage_details import StageReview
 from kubectl_upgrade.world import Json
 
@@ -23,7 +22,7 @@ def json_of(report: RunReport) -> str:
     """The report as one JSON object. Times are ISO 8601 in UTC, and durations are in seconds."""
     cluster, members = report.plan.cluster, len(report.plan.control_planes)
     parts = asdict(replace(report, plan=None))  # type: ignore[arg-type]  # the journal has its text
-    done, planned = nodes_done(report)
+    done, planned = parts.pop("nodes")
     about = {
         "run": parts.pop("run"),
         "cluster": {"name": cluster.name, "uid": cluster.uid, "from": str(cluster.from_), "to": str(cluster.to)},

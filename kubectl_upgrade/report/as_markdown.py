@@ -1,7 +1,8 @@
-"""Reports and reviews as Markdown. Untrusted text is escaped, so it cannot add formatting, links or mentions."""
+"""Reports and reviews as Markdown. Untrusted text can add no links, no mentions, and no formatting except code."""
 
 from __future__ import annotations
 
+import html
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
@@ -23,24 +24,36 @@ from kubectl_upgrade.report.run_summary import (
     headline,
     how_apply_ended,
     needing_attention,
-    nodes_done,
     record_lines,
 )
 from kubectl_upgrade.report.stage_details import StageReview
 from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
 
-# characters with a meaning in CommonMark or GitHub's Markdown; both show numeric references as plain text
-_SPECIAL = re.compile(r"[\\`*_{}\[\]<>#|~&!$]")
-# a word joiner after it keeps `@name` and `org/repo#1` from being a mention
-_MENTIONS = re.compile(r"([@#])(?=\w)")
+# shown as code: what is in backticks, and what GitHub would turn into a link. A `|` would end a table's cell
+_CODE = re.compile(r"(?<!`)`([^`|]+)`(?!`)|((?:(?:https?|ftp)://|www\.)(?:[^\s`|]*[^\s`|.,;:)])?)", re.IGNORECASE)
+# characters with a meaning in GitHub's Markdown: anywhere, at the edge of a word, in a reference, or at the start
+_SPECIAL = re.compile(r"[\\`*\[\]<#|~$]|(?<![^\W_])_|_(?![^\W_])|&(?=#?\w+;)|^[-+>=]")
+_LIST_NUMBER = re.compile(r"^(\d+)(?=[.)]( |$))")
+# a word joiner after it keeps `@name` and `org/repo#1` from being a mention, and an email address from being a link
+_MENTIONS = re.compile(r"(@(?=\S)|#(?=\w))")
 _SHORTENED = "**This review was shortened.** `kubectl upgrade-cp show` prints all of it."
 
 
 def escape_markdown(text: str) -> str:
     """Escape a text for a paragraph or a table's cell."""
-    visible = _MENTIONS.sub("\\1\u2060", escape_for_terminal(text).replace(" -> ", " → "))
-    escaped = _SPECIAL.sub(lambda found: f"&#{ord(found[0])};", visible)
-    return " ".join(escaped.split())
+    line, escaped, position = " ".join(escape_for_terminal(text).split()), "", 0
+    for code in _CODE.finditer(line):
+        escaped += f"{_escape_prose(line[position : code.start()])}`{code[1] or code[2]}`"
+        position = code.end()
+    return _LIST_NUMBER.sub(r"\1\\", escaped + _escape_prose(line[position:]))
+
+
+def _escape_prose(text: str) -> str:
+    return _SPECIAL.sub(r"\\\g<0>", _without_mentions(text))
+
+
+def _without_mentions(text: str) -> str:
+    return _MENTIONS.sub("\\1\u2060", text.replace(" -> ", " → "))
 
 
 def block(text: str, language: str = "text") -> str:
@@ -72,7 +85,7 @@ def _workloads(report: RunReport) -> Iterator[str]:
 
 
 def _lines(report: RunReport) -> Iterator[str]:
-    done, planned = nodes_done(report)
+    done, planned = report.nodes
     yield f"# {escape_markdown(headline(report))}"
     yield ""
     if report.rehearsal:
@@ -118,9 +131,7 @@ def _differences(differences: Differences) -> Iterator[str]:
         if differences.changed:
             yield f"{escape_markdown(ABOUT)}\n"
         for one in differences.changed:
-            yield collapsible_block(
-                escape_markdown(title(one, differences)), [block("\n".join(one.lines), "diff") + "\n"]
-            )
+            yield collapsible_block(title(one, differences), [block("\n".join(one.lines), "diff") + "\n"])
         yield from (f"- {escape_markdown(note)}" for note in notes(differences))
 
 
@@ -168,8 +179,9 @@ def warning_blocks(warnings: Sequence[str]) -> Iterator[str]:
 
 
 def collapsible_block(summary: str, lines: Iterable[str]) -> str:
-    """A block that shows only its summary until it is opened. Both arguments are Markdown."""
-    return "\n".join([f"<details><summary>{summary}</summary>\n", *lines, "</details>\n"])
+    """A block that shows only its summary until it is opened. `lines` are Markdown; `summary` is any text."""
+    text = html.escape(_without_mentions(" ".join(escape_for_terminal(summary).split())), quote=False)
+    return "\n".join([f"<details><summary>{text}</summary>\n", *lines, "</details>\n"])
 
 
 def screen_blocks(review: Review) -> Iterator[str]:
@@ -203,14 +215,14 @@ def step_blocks(stages: Iterable[StageReview]) -> Iterator[str]:
                 *table(("step", "what it does", "arguments"), rows),
                 "",
             ]
-        yield collapsible_block(f"<b>{stage.name}</b>: {escape_markdown(first)}", lines)
+        yield collapsible_block(f"{stage.name}: {first}", lines)
 
 
 def change_blocks(changes: Iterable[NodeChanges]) -> Iterator[str]:
     """What changes on each kind of node, collapsed."""
     for one in changes:
         lines = (f"NODE is the node's name, {LEGEND}\n", block("\n".join(change_lines(one))), "")
-        yield collapsible_block(f"<b>{escape_markdown(one.title)}</b>", lines)
+        yield collapsible_block(one.title, lines)
 
 
 def _stages(report: RunReport) -> Iterator[tuple[str, ...]]:

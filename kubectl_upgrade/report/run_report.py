@@ -22,7 +22,7 @@ from kubectl_upgrade.model.journal_entry import decode_entries, events_of, last_
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets, stages_of
+from kubectl_upgrade.planfile.targets import last_changes, stage_targets, stages_of
 from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
@@ -117,6 +117,8 @@ class RunReport:
     """`withdrawn`: it ended before it changed any node"""
     rehearsal: bool = False
     """it ran on a simulated cluster"""
+    nodes: tuple[int, int] = (0, 0)
+    """how many nodes are done and how many the plan changes, as in `status`"""
     applies: list[Apply] = field(default_factory=list)
     stages: list[StageReport] = field(default_factory=list)
     targets: list[TargetReport] = field(default_factory=list)
@@ -174,7 +176,12 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.targets = [target for target in targets.values() if target.planned or target.works]
     stages = {str(hop.id_of(stage)): [one.name for one in on] for hop, stage, on in stages_of(plan)}
     report.stages = list(_stages(stages, report, entries))
-    past = JournalState.of(entries)
+    past, changes = JournalState.of(entries), last_changes(plan)
+    report.nodes = past.count_done(changes), len(changes)
+    for subject in changes & past.targets_done:
+        node = targets[TargetId.parse(subject).target]
+        if node.result == "begun":  # only its cleanup is left
+            node.result = "done"
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
     report.measured, report.unmeasured = past.availability.measured, past.availability.unmeasured
     report.times = times_of(past)
@@ -202,6 +209,7 @@ def _of_repair(plan: RepairPlan, report: RunReport, entries: Sequence[Json]) -> 
         if counts[name]
     ]
     _Replay(report, {target.name: target for target in report.targets}).all(entries)
+    report.nodes = sum(target.result == "done" for target in report.targets), len(report.targets)
     report.stages = list(_stages(stages, report, entries))
     return report
 

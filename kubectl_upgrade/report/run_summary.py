@@ -109,12 +109,6 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
         yield from (("Not upgraded", f"{kind}: {', '.join(found)}") for kind, found in other_add_ons(report.neighbours))
 
 
-def nodes_done(report: RunReport) -> tuple[int, int]:
-    """Numbers of upgraded and planned nodes, without MachineDeployments and steps for the whole cluster."""
-    nodes = [target for target in report.targets if target.role != "cluster"]
-    return sum(target.result == "done" for target in nodes), len(nodes)
-
-
 def interruptions(report: RunReport) -> list[Apply]:
     """Applies that ended early. The last one does not count while it may still be running."""
     past_applies = report.applies[:-1] if has_not_ended(report) else report.applies

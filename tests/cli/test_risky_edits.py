@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -39,10 +40,11 @@ def test_a_risky_edit_is_on_the_first_screen_in_every_format(name):
         assert any(expected in line for line in (*said, *fixes)), (expected, said)
 
     markdown, terminal = first_screen(text, "markdown"), first_screen(text, "text")
-    rendered = "\n".join(Seen(MarkdownIt("commonmark").enable("table").render(markdown)).texts).replace("→", "->")
+    page = re.sub(r"</?code>", "", MarkdownIt("commonmark").enable("table").render(markdown))
+    rendered = "\n".join(Seen(page).texts).replace("→", "->")
     for line in said:
         assert line in terminal
-        assert line in rendered
+        assert line.replace("`", "") in rendered
     assert max(len(screen.splitlines()) for screen in (markdown, terminal)) <= SCREEN
 
 

@@ -94,6 +94,21 @@ def test_an_unfinished_abort_is_finished_and_not_continued(model, tmp_path, monk
     assert json.loads(run("status", "-o", "json"))["answer"]["state"] == "none"
 
 
+@pytest.mark.slow
+def test_the_report_counts_finished_nodes_as_status_does(model):
+    plan()
+    model.faults.add(Fault(kind="action-fails", node="w2", action="replace-kubelet"))
+    run(*APPLY, code=5)
+    assert upgraded(model) == {"cp1", "w1"}
+    assert "2 of 3" in answer()
+    assert "2 of 3" in run("report")
+    run("abort")
+    report = json.loads(run("report", "-o", "json"))
+    assert report["nodes"] == {"done": 2, "planned": 3}
+    results = {target["name"]: target["result"] for target in report["targets"] if target["role"] != "cluster"}
+    assert results == {"cp1": "done", "w1": "done", "w2": "failed"}
+
+
 def test_the_lock_cannot_put_paths_or_other_flags_into_the_command(model, tmp_path, monkeypatch):
     plan()
     run(*APPLY, "--pause-after", "prepare", code=8)

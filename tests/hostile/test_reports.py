@@ -5,16 +5,20 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
+from hypothesis import given, strategies
 from markdown_it import MarkdownIt
 
+from kubectl_upgrade.model.text import escape_for_terminal
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.as_markdown import block, escape_markdown, review_markdown
+from kubectl_upgrade.report.as_markdown import block, collapsible_block, escape_markdown, review_markdown, table
 from kubectl_upgrade.report.elements import document, tag
 from kubectl_upgrade.report.review import review
 from tests.hostile.payloads import payloads
 from tests.support.html import Seen
 
 PAYLOADS = payloads("/tmp/canary")  # noqa: S108 - never created
+PIECES = [*"`\\|*_~[]()<>#!&$-+=.:@ \na1", "``", "<b>", "&lt;", "https://", "www.", "x.org", "](x)"]
+READER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
 PLAN = Path(__file__).parents[2] / "plans/single-control-plane.yaml"
 
 
@@ -24,13 +28,34 @@ def test_payloads_add_no_elements_or_attributes_to_a_page() -> None:
         assert (seen.tags, set(seen.attributes)) == ({"p"}, {"title"}), text
 
 
+def _assert_stays_text(text: str) -> None:
+    """In every place where a report puts it, the text adds no element but `code`, and loses no letter or digit."""
+    escaped = escape_markdown(text)
+    places = {
+        escaped: {"p"},
+        f"- x {escaped}": {"ul", "li"},
+        "\n".join(table(["x"], [[text]])): {"table", "thead", "tbody", "tr", "th", "td"},
+        collapsible_block(text, []): {"details", "summary"},
+    }
+    for markdown, elements in places.items():
+        seen = Seen(READER.render(markdown))
+        assert seen.tags <= {*elements, "code"}, markdown
+        assert _letters(escape_for_terminal(text)) in _letters("".join(seen.texts)), markdown
+
+
+def _letters(text: str) -> str:
+    return "".join(filter(str.isalnum, text))
+
+
 def test_payloads_add_no_markup_to_markdown() -> None:
-    reader = MarkdownIt("commonmark").enable(["table", "strikethrough"])
     for text in PAYLOADS:
-        found = reader.parse(f"x {escape_markdown(text)}")
-        assert [token.type for token in found] == ["paragraph_open", "inline", "paragraph_close"], text
-        assert {token.type for token in found[1].children or ()} <= {"text", "softbreak"}, text
-        assert [token.type for token in reader.parse(block(text))] == ["fence"], text
+        _assert_stays_text(text)
+        assert [token.type for token in READER.parse(block(text))] == ["fence"], text
+
+
+@given(strategies.lists(strategies.sampled_from(PIECES), max_size=10).map("".join))
+def test_no_mix_of_markup_becomes_markup(text: str) -> None:
+    _assert_stays_text(text)
 
 
 def test_the_suggested_command_quotes_the_file_name() -> None:

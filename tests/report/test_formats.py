@@ -75,12 +75,16 @@ def test_a_report_names_cluster_people_and_times(interrupted_run):
     ("original", "written"),
     [
         ("w1.example.org", "w1.example.org"),
-        ("a | b", "a &#124; b"),
-        ("<img src=x>", "&#60;img src=x&#62;"),
-        ("[x](http://y)", "&#91;x&#93;(http://y)"),
+        ("a | b", r"a \| b"),
+        ("<img src=x>", r"\<img src=x>"),
+        ("[x](http://y)", r"\[x\](`http://y`)"),
         ("ask @all", "ask @\u2060all"),
         ("two\nlines", "two lines"),
-        ("\x1b[1m`x`", "&#92;u001b&#91;1m&#96;x&#96;"),
+        ("\x1b[1m`x`", r"\\u001b\[1m`x`"),
+        ("see https://etcd.io/docs/upgrade_3_7/.", "see `https://etcd.io/docs/upgrade_3_7/`."),
+        ("run `ssh ops@w1 true` in /a_b/_c", r"run `ssh ops@w1 true` in /a_b/\_c"),
+        ("`a | b`", r"\`a \| b\`"),
+        ("1. a && b &lt;", r"1\. a && b \&lt;"),
     ],
 )
 def test_markdown_does_not_format_foreign_text(original: str, written: str) -> None:

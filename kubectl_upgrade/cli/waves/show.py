@@ -131,9 +131,7 @@ def wave_markdown(wave: Wave, reviews: Sequence[GroupReview], max_bytes: int | N
     """The review as a pull request comment. The steps come last, because they are the first to be left out."""
     blocks, steps = list(_overview_blocks(wave, reviews)), []
     for one in reviews:
-        members = collapsible_block(
-            escape_markdown(some_of(one.contexts)), [*table(_MEMBER_COLUMNS, one.member_rows), ""]
-        )
+        members = collapsible_block(some_of(one.contexts), [*table(_MEMBER_COLUMNS, one.member_rows), ""])
         heading = [f"## {one.heading}\n", members, f"{escape_markdown(one.example)}\n"]
         blocks.append("\n".join([*heading, *screen_blocks(one.screen)]))
         steps += [f"## Steps of group {one.number}\n", *step_blocks(one.details)]
