@@ -1,14 +1,19 @@
 #!/bin/sh
 # Start the etcd, API server, controller manager and scheduler of VERSION (v1.37.3) on a copy of this node's data, with the
-# command lines that the kubeadm of VERSION writes, or in a rollback those of BACKUP (1a2b3c4d-v1.37.3). With emulated=1.36 they
-# emulate that minor. They run in a network namespace of their own; nothing on the node changes.
-# A rollback also checks what the earlier API server would lose, except for kinds named as may-lose=widgets.example.org.
-# A reconfiguration names the manifests that change, with the hashes that were reviewed: kube-apiserver=sha256:…; and add-ons=stay
-# if kubeadm does not rewrite the add-ons.
+# command lines that the kubeadm of VERSION writes. Nothing on the node changes, and the node ends a trial that hurts it (watch.sh).
 # It reports the manifests and kubeadm's ConfigMaps as they are, and as the upgrade will write them.
-# With read-elsewhere=PROOF, which another node's trial has reported, objects and ConfigMaps are skipped if they are the same here.
-# With keep-snapshot, its snapshot of etcd stays for forecast-drains. The node ends a trial that hurts it (watch.sh).
 # If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
+#
+# Further arguments:
+#   1a2b3c4d-v1.37.3              a rollback: use the manifests in this backup, and check what the earlier API server would lose
+#   may-lose=widgets.example.org  a kind that a rollback may lose
+#   emulated=1.36                 the components emulate this minor
+#   kube-apiserver=sha256:…       a reconfiguration: a manifest that changes, with the hash that was reviewed
+#   add-ons=stay                  kubeadm does not rewrite the add-ons
+#   read-elsewhere=PROOF          from another node's trial: objects and ConfigMaps are skipped if they are the same here
+#   keep-snapshot                 the snapshot of etcd stays for forecast-drains
+#
+# A shell cannot enter new namespaces, so the script runs itself again for each stage. The `case` at its end chooses the stage.
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
@@ -22,62 +27,80 @@ may_lose=
 add_ons_stay=
 proof=
 keep_snapshot=
-for further; do
-    case $further in
+for argument; do
+    case $argument in
         "$version") ;;
         keep-snapshot) keep_snapshot=yes ;;
         add-ons=stay) add_ons_stay=yes ;;
         *=sha256:*)
-            check_argument MANIFEST "$further" "$reviewed_pattern"
-            reviewed="$reviewed $further"
+            check_argument MANIFEST "$argument" "$reviewed_pattern"
+            reviewed="$reviewed $argument"
             ;;
         emulated=*)
-            check_argument EMULATED "$further" 'emulated=1\.[0-9]{1,4}'
-            emulated=${further#*=}
+            check_argument EMULATED "$argument" 'emulated=1\.[0-9]{1,4}'
+            emulated=${argument#*=}
             ;;
         may-lose=*)
-            check_argument KIND "$further" 'may-lose=[a-z0-9-]+\.[a-z0-9.-]+'
-            may_lose=$may_lose,${further#*=}
+            check_argument KIND "$argument" 'may-lose=[a-z0-9-]+\.[a-z0-9.-]+'
+            may_lose=$may_lose,${argument#*=}
             ;;
         read-elsewhere=*)
-            check_argument PROOF "$further" "read-elsewhere=$proof_pattern"
-            proof=${further#*=}
+            check_argument PROOF "$argument" "read-elsewhere=$proof_pattern"
+            proof=${argument#*=}
             ;;
-        *) backup=$further ;;
+        *) backup=$argument ;;
     esac
 done
-new_snapshot=$backup
 umask 077
-# the ConfigMaps that kubeadm will rewrite: all, add-ons, or nothing
-rewritten=all
-[ -z "$reviewed" ] || rewritten=add-ons
-[ -z "$backup$emulated$add_ons_stay" ] || rewritten=
+
+is_rollback() {
+    [ -n "$backup" ]
+}
+
+# `rewritten` names the ConfigMaps that kubeadm will rewrite: all, add-ons, or nothing.
+if is_rollback || [ -n "$emulated" ] || [ -n "$add_ons_stay" ]; then
+    rewritten=
+elif [ -n "$reviewed" ]; then
+    rewritten=add-ons
+else
+    rewritten=all
+fi
 # what a trial that has passed reported about them, for the next one with the same settings
 documents=$UPGRADE_CP_KEEP/config-maps-$version
 
-command=plan
-[ -z "$backup" ] || command=rollback
+if is_rollback; then command=rollback new_snapshot=yes; else command=plan new_snapshot=; fi
 without_trial="or continue without the trial: 'kubectl upgrade-cp abort', then 'kubectl upgrade-cp $command --no-trial -o FILE'"
 
 # A rollback relies on the trial: nothing else tells what the earlier version could not read.
 not_tried() {
-    [ -z "$backup" ] || fail "$version cannot be tried on today's data: $1" "correct that, then apply again; $without_trial"
+    if is_rollback; then
+        fail "$version cannot be tried on today's data: $1" "correct that, then apply again; $without_trial"
+    fi
     report_not_tried "$1"
     exit 0
 }
 
-# Stage 2: skip the trial if it has passed before, else copy the data.
+# Stage 1, on the node: check its capacity, and watch the other stages.
+start_stages() {
+    [ -z "$keep_snapshot" ] || share_snapshot
+    run_in_namespaces "$@"
+}
+
+# Stage 2, in new mount and PID namespaces: skip the trial if it has passed before, else copy the data.
 prepare_copy() {
     local settings component
     prepare_manifests
-    [ -n "$backup$emulated" ] || for component in $components; do
-        report_document "$manifests/$component.yaml" old "$manifests/$component.yaml"
-        report_document "$manifests/$component.yaml" new "$trial_dir/$component/manifest"
-    done
-    [ -z "$emulated" ] || add_emulation_flags "$emulated"
+    if [ -n "$emulated" ]; then
+        add_emulation_flags "$emulated"
+    elif ! is_rollback; then
+        for component in $components; do
+            report_document "$manifests/$component.yaml" old "$manifests/$component.yaml"
+            report_document "$manifests/$component.yaml" new "$trial_dir/$component/manifest"
+        done
+    fi
     settings=$(settings_hash)${rewritten:+-$(config_maps_hash)}
     # A rollback's trial is never skipped: objects may have been written since the last one.
-    if [ -z "$backup" ] && { [ -z "$rewritten" ] || [ -e "$documents" ]; } && tried_before "$settings"; then
+    if ! is_rollback && { [ -z "$rewritten" ] || [ -e "$documents" ]; } && tried_before "$settings"; then
         [ -z "$rewritten" ] || cat "$documents"
         exit 0
     fi
@@ -87,15 +110,15 @@ prepare_copy() {
 
 # Stage 3, in a new network namespace: the components reach only each other.
 run_components() {
-    local begun revision read_here=yes description='' seconds
+    local begun revision read_here=yes new_proof='' seconds
     begun=$(seconds_since_boot)
     set_up_network
     [ ! -e "$trial_dir/etcd-today" ] || downgrade_copy
     start_component etcd
     await_component etcd etcd_serves
     revision=$(json_number revision "$(trial_etcdctl endpoint status -w json)")
-    if [ -z "$backup" ]; then
-        if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else description=$(describe_copy "$revision"); fi
+    if ! is_rollback; then
+        if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else new_proof=$(describe_copy "$revision"); fi
     fi
     require_etcd_write
     try_webhook_settings
@@ -111,7 +134,7 @@ run_components() {
     if [ -n "$rewritten" ] && [ -z "$read_here" ]; then
         : >"$documents.new"
     elif [ -n "$rewritten" ] && ! try_config_maps; then
-        description=''
+        new_proof=''
     fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
@@ -119,7 +142,7 @@ run_components() {
     seconds=$(($(seconds_since_boot) - begun))
     if [ -n "$read_here" ]; then
         report_success "$keys keys of etcd, $kinds kinds of objects, $seconds s"
-        [ -z "$description" ] || report_objects_read "$description:$seconds"
+        [ -z "$new_proof" ] || report_objects_read "$new_proof:$seconds"
     else
         report_success "its objects equal those that another node's trial has read, $seconds s"
         # The restart's time limit follows from this figure, and the real API server loads all objects.
@@ -154,12 +177,12 @@ try_watch_cache_sizes() {
 
 # read_all_objects REVISION: afterwards, the API server is ready for the other components.
 read_all_objects() {
-    [ -z "$backup" ] || start_current_apiserver
+    if is_rollback; then start_current_apiserver; fi
     start_apiserver_on_all_data kube-apiserver
     await_component kube-apiserver apiserver_is_ready
-    [ -z "$backup" ] || await_component kube-apiserver-today current_apiserver_is_ready
+    if is_rollback; then await_component kube-apiserver-today current_apiserver_is_ready; fi
     read_objects
-    [ -z "$backup" ] || check_losses "$1"
+    if is_rollback; then check_losses "$1"; fi
     # The controller manager and the scheduler would each load the objects again. With little data, that costs less than a restart.
     if has_much_data; then
         kill_component kube-apiserver
@@ -191,8 +214,5 @@ report_success() {
 case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
-    *)
-        [ -z "$keep_snapshot" ] || share_snapshot
-        run_in_namespaces "$@"
-        ;;
+    *) start_stages "$@" ;;
 esac
