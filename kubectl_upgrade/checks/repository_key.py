@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
+from kubectl_upgrade.model.repository_key import RepositoryKey
 
 _STEP = "the step refresh-repository-key"
 
@@ -39,7 +38,7 @@ def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) 
     """Level, message and fix. `refused`: apt does not accept the repository, even with the refreshed key. `installs`:
     the plan downloads packages.
     """
-    expiry = f"the repository's signing key in {key.keyring} {_expiry(key.current, now)}"
+    expiry = f"the repository's signing key in {key.keyring} {key.current.expiry(now)}"
     if key.mismatch and (refused or key.expires_soon(now)):
         fix = (
             "verify the new fingerprint with the repository's publisher through another channel, such as its "
@@ -48,12 +47,12 @@ def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) 
         )
         yield (
             Level.BLOCKER if installs else Level.WARN,
-            f"{key.mismatch}, which {_expiry(key.current, now)}",
+            f"{key.mismatch}, which {key.current.expiry(now)}",
             fix,
         )
     elif key.refreshed != key.current:
         line = key.renewed_line or key.line
-        message = f"{expiry}; the same key in the {line} repository {_expiry(key.refreshed, now)}"
+        message = f"{expiry}; the same key in the {line} repository {key.refreshed.expiry(now)}"
         level = Level.WARN if key.expires_soon(now) or not installs else Level.INFO
         yield level, message, f"{_STEP} refreshes it" if installs else "the next upgrade refreshes it"
     elif key.expires_soon(now):
@@ -66,9 +65,3 @@ def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) 
             f"{expiry}, and {why}",
             f"{fix}; {_STEP} tries again" if installs else fix,
         )
-
-
-def _expiry(key: SigningKey, now: float) -> str:
-    if key.expires is None:
-        return "never expires"
-    return f"{'expired' if key.expires <= now else 'expires'} on {datetime.fromtimestamp(key.expires, UTC):%Y-%m-%d}"

@@ -85,6 +85,17 @@ class Files:
         self.add(path, **identity)
         return local
 
+    def fetch_verified(self, url: str, path: str, **identity: str) -> Path:
+        """Download a file with its checksum. Like a node, it accepts either algorithm, and the output of sha256sum."""
+        for algorithm in ("sha256", "sha512"):
+            try:
+                published = self.fetch(f"{url}.{algorithm}", f"{path}.{algorithm}", None, **identity)
+            except NotPublishedError:
+                continue
+            value = "".join(published.read_text(errors="replace").lower().split()[:1])
+            return self.fetch(url, path, Checksum(algorithm, value), **identity)
+        raise NotPublishedError(f"neither {url}.sha256 nor {url}.sha512 exists")
+
 
 @contextmanager
 def writing(path: Path) -> Iterator[BinaryIO]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import msgspec
 
-from kubectl_upgrade.downloader.files import Checksum, Files, NotPublishedError, writing
+from kubectl_upgrade.downloader.files import Files, NotPublishedError, writing
 from kubectl_upgrade.downloader.images import fetch_image
 from kubectl_upgrade.downloader.repositories import Repositories
 from kubectl_upgrade.model.download_index import DEPENDENCIES, INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex
@@ -33,6 +33,7 @@ def fill_directory(files: Files, wanted: Downloads, architectures: Collection[st
         for architecture in architectures:
             _fetch_packages(repositories, wanted, architecture)
         repositories.fetch_newest_key()
+        repositories.check_keys()
     for architecture in architectures:
         for one in sorted(wanted.found - wanted.running_images):
             if one.kind == "binary":
@@ -90,16 +91,6 @@ def _fetch_packages(repositories: Repositories, wanted: Downloads, architecture:
 
 
 def _fetch_binary(files: Files, template: str, name: str, version: str, architecture: str) -> None:
-    """Like a node, it accepts a file with either checksum, and the output of sha256sum."""
     url = f"{template.rstrip('/').replace('{version}', version).replace('{arch}', architecture)}/{name}"
     path = f"binary/v{version}/{architecture}/{name}"
-    identity = {"name": name, "version": version, "architecture": architecture}
-    for algorithm in ("sha256", "sha512"):
-        try:
-            published = files.fetch(f"{url}.{algorithm}", f"{path}.{algorithm}", None, **identity)
-        except NotPublishedError:
-            continue
-        value = "".join(published.read_text(errors="replace").lower().split()[:1])
-        files.fetch(url, path, Checksum(algorithm, value), **identity)
-        return
-    raise NotPublishedError(f"neither {url}.sha256 nor {url}.sha512 exists")
+    files.fetch_verified(url, path, name=name, version=version, architecture=architecture)

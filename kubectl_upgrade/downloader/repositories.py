@@ -7,6 +7,7 @@ import lzma
 import re
 import shutil
 import subprocess
+import time
 import zlib
 from collections.abc import Iterator
 from contextlib import suppress
@@ -17,11 +18,14 @@ from typing import NamedTuple
 from xml.etree import ElementTree as ET
 
 from kubectl_upgrade.downloader.files import Checksum, Files, NotPublishedError
-from kubectl_upgrade.model.errors import AccessError, UsageError
+from kubectl_upgrade.facts.hosts.openpgp import dearmored, signing_keys
+from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
+from kubectl_upgrade.model.repository_key import SigningKey
 from kubectl_upgrade.model.text import natural_sort_key
 from kubectl_upgrade.rules import known_minors
 
 _KEYS = {"deb": "Release.key", "rpm": "repodata/repomd.xml.key"}
+_SIGNATURES = {"deb": "InRelease", "rpm": "repodata/repomd.xml.asc"}
 # where a package manager's name differs from Kubernetes'
 _ARCHITECTURES = {"ppc64el": "ppc64le", "x86_64": "amd64", "aarch64": "arm64"}
 _PACKAGE_LISTS = re.compile(r"^ ([0-9a-f]{64}) +[0-9]+ (Packages(?:\.gz|\.xz|\.zst)?)$", re.MULTILINE)
@@ -67,6 +71,26 @@ class Repositories:
                 self.files.fetch(self._url(f"v{minor}", _KEYS[self.kind]), f"{self.kind}/newest/key")
                 return
 
+    def check_keys(self) -> None:
+        """Report the signing keys. Raises PreflightError if the nodes would reject the target's repository."""
+        now, lines = time.time(), sorted(self._indexes, key=natural_sort_key)  # noqa: TID251 - a download has no World
+        fix = f"update the index and {_KEYS[self.kind]} of your mirror, or ask the publisher for a valid key"
+        for line in lines:
+            key = self._signing_key(line)
+            state = f"the key {key.fingerprint}, which {key.expiry(now)}" if key else "a key that it does not publish"
+            message = f"{self._url(line, '')} is signed with {state}"
+            # some versions of rpm accept an expired key
+            if line == lines[-1] and (key is None or (self.kind == "deb" and key.valid_until <= now)):
+                raise PreflightError(f"the nodes would reject the packages, because {message}", fix)
+            self.files.report(message if key and not key.expires_soon(now) else f"warning: {message}; {fix}")
+
+    def _signing_key(self, line: str) -> SigningKey | None:
+        """The published key that has signed the index, with the latest expiry date that the nodes will get."""
+        signature = self.files.local(f"{self.kind}/{line}/{_SIGNATURES[self.kind]}")
+        own = _signers(self.files.local(f"{self.kind}/{line}/{_KEYS[self.kind]}"), signature)
+        renewed = _signers(self.files.local(f"{self.kind}/newest/key"), signature)
+        return max((*own, *renewed), key=lambda key: key.valid_until) if own else None
+
     def _index(self, line: str) -> list[_Package]:
         if line not in self._indexes:
             read = self._read_deb_index if self.kind == "deb" else self._read_rpm_index
@@ -80,7 +104,7 @@ class Repositories:
         return self._indexes[line]
 
     def _read_deb_index(self, line: str) -> Iterator[_Package]:
-        listed = _PACKAGE_LISTS.findall(self._fetch(line, "InRelease").read_text(encoding="utf-8"))
+        listed = _PACKAGE_LISTS.findall(self._fetch(line, _SIGNATURES["deb"]).read_text(encoding="utf-8"))
         lists = [self._fetch(line, name, Checksum("sha256", value)) for value, name in listed]
         if not lists:
             raise ValueError("InRelease does not list the file Packages")
@@ -94,7 +118,7 @@ class Repositories:
         for part in _xml(self._fetch(line, "repodata/repomd.xml")).iterfind("{*}data"):
             if not part.attrib["type"].endswith("_db"):  # only yum 3 reads these
                 parts[part.attrib["type"]] = self._fetch(line, *_rpm_file(part))
-        self._fetch(line, "repodata/repomd.xml.asc")
+        self._fetch(line, _SIGNATURES["rpm"])
         for package in _xml(parts["primary"]).iterfind("{*}package"):
             version = package.findall("{*}version")[0].attrib
             name, architecture = package.findtext("{*}name", ""), package.findtext("{*}arch", "")
@@ -106,6 +130,13 @@ class Repositories:
 
     def _url(self, line: str, path: str) -> str:
         return f"{self.url_template.rstrip('/').replace('{minor}', line.removeprefix('v'))}/{self.kind}/{path}"
+
+
+def _signers(keyring: Path, signature: Path) -> tuple[SigningKey, ...]:
+    """Empty for what is not a keyring, such as a mirror's error page."""
+    with suppress(ValueError, IndexError, FileNotFoundError):
+        return signing_keys(dearmored(keyring.read_bytes()), dearmored(signature.read_bytes()))
+    return ()
 
 
 def _rpm_file(entry: ET.Element) -> tuple[str, Checksum]:

@@ -19,6 +19,7 @@ from kubectl_upgrade.model.types import (
     NodeName,
     PackageFamily,
     PackageName,
+    Range,
     Sha256,
     Size,
     Slug,
@@ -117,6 +118,8 @@ class ControlPlane:
     host_key: HostKey
     versions: ComponentVersions
     etcd_member: EtcdMemberId
+    etcd_build: Annotated[int, Range(0, 999)] = 0
+    """the last number in the tag of its etcd image: 1 for `3.5.21-1`"""
     packages: PackageFamily
     """how Kubernetes is installed on the node, such as `apt`"""
     repository: MinorLine

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from math import inf
 
 # how long before its expiry a key is reported, and a plan tries to refresh it
@@ -20,6 +21,17 @@ class SigningKey:
     @property
     def valid_until(self) -> float:
         return inf if self.expires is None else self.expires
+
+    def expires_soon(self, now: float) -> bool:
+        """Whether it has expired or is about to."""
+        return self.valid_until < now + _NOTICE_SECONDS
+
+    def expiry(self, now: float) -> str:
+        """`expires on 2026-12-29`, for a message."""
+        if self.expires is None:
+            return "never expires"
+        day = datetime.fromtimestamp(self.expires, UTC).date()
+        return f"{'expired' if self.expires <= now else 'expires'} on {day}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,7 +72,7 @@ class RepositoryKey:
 
     def expires_soon(self, now: float) -> bool:
         """Whether the key has expired or is about to, even after a refresh."""
-        return self.refreshed.valid_until < now + _NOTICE_SECONDS
+        return self.refreshed.expires_soon(now)
 
     def needs_refresh(self, now: float) -> bool:
         """Whether a later expiry date is published, or may be by the time a plan is applied."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TypeAlias, TypeVar
@@ -54,6 +55,8 @@ def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:
     missing = [c for c in CONTROL_PLANE_COMPONENTS if c not in files.hashes]
     if missing:
         raise _unknown(node, "static pod manifests", Unknown(f"no manifest of {', '.join(missing)}"))
+    etcd_image = "".join(pod.image for pod in facts.static_pods if (pod.node, pod.component) == (node.name, "etcd"))
+    etcd_build = re.search(r":[0-9.]+-([0-9]{1,3})$", etcd_image)
     return ControlPlane(
         name=node.name,
         uid=node.uid,
@@ -69,6 +72,7 @@ def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:
             etcd=etcd.version if etcd else "external",
         ),
         etcd_member=etcd.member if etcd else "external",
+        etcd_build=int(etcd_build[1]) if etcd_build else 0,
         packages=packages.family,
         repository=packages.repository,
         held=tuple(sorted(packages.held)),

@@ -42,14 +42,14 @@ class Downloads:
     """Collects the downloads of one or more plans."""
 
     listed: Mapping[Version, Mapping[str, str]] = field(default_factory=dict)
-    """the image tags that kubeadm binaries have listed, by their version"""
+    """the image tags according to kubeadm binaries or their source code, by version"""
     found: set[Download] = field(default_factory=set)
     unknown: set[Version] = field(default_factory=set)
     """kubeadm releases whose image tags are missing from `found`"""
     notes: set[str] = field(default_factory=set)
     """what else nodes may download, which a plan does not pin"""
     running_images: set[Download] = field(default_factory=set)
-    """the current etcd, whose tag is a guess, and pinned images. The official registry may lack them"""
+    """the current etcd, and pinned images. The official registry may lack them"""
 
     def add(self, plan: Plan) -> None:
         for hop in plan.hops:
@@ -73,8 +73,9 @@ class Downloads:
         # a pinned tag may be that of a private build
         for name, tag in (("coredns", config.dns_image_tag), ("etcd", config.etcd_image_tag)):
             self.running_images |= {one for one in self.found if one.name.endswith(f"/{name}") and one.version == tag}
-        for version in filter(None, (etcd_version(node.versions.etcd) for node in plan.control_planes)):
-            self.running_images.add(_image(f"{etcd_repository(config)}:{version.bare}-0"))
+        for node in plan.control_planes:
+            if etcd_version(node.versions.etcd):
+                self.running_images.add(_image(f"{etcd_repository(config)}:{node.versions.etcd}-{node.etcd_build}"))
 
     def _add_images(self, plan: Plan, hop: Hop, etcd_patches: tuple[PullEtcd, ...]) -> None:
         config = plan.cluster_configuration

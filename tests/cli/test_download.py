@@ -18,14 +18,14 @@ from kubectl_upgrade.downloader.files import Files
 from kubectl_upgrade.model.errors import AccessError, PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with
-from tests.support.downloads import registry_with
+from tests.support.downloads import constants_of, registry_with, source_archive
 
 pytestmark = pytest.mark.root
 PLAN = Path(__file__).parents[2] / "plans/single-control-plane.yaml"
 
 
 class Server(BaseHTTPRequestHandler):
-    """Every file contains its own path."""
+    """Every file contains its own path, except for the source code."""
 
     def do_GET(self):
         path, server = self.path, self.server
@@ -35,6 +35,8 @@ class Server(BaseHTTPRequestHandler):
             self.end_headers()
             return
         body = path.removesuffix(".sha256").encode()
+        if body.endswith(b"/kubernetes-src.tar.gz"):
+            body = source_archive(constants_of(36))
         if path.endswith(".sha256"):
             body = hashlib.sha256(body).hexdigest().encode()
         self.send_response(200)
@@ -61,8 +63,12 @@ def server(tmp_path, monkeypatch):
         made.shutdown()
 
 
-def download(server, directory, architectures="[amd64, arm64]", code=0):
-    text = PLAN.read_text().replace("packages: apt", "packages: binary").replace("registry.k8s.io", "127.0.0.1:1/k8s")
+def download(server, directory, architectures="[amd64, arm64]", code=0, text=None):
+    text = (
+        (text or PLAN.read_text())
+        .replace("packages: apt", "packages: binary")
+        .replace("registry.k8s.io", "127.0.0.1:1/k8s")
+    )
     plan = directory.with_suffix(".yaml")
     plan.write_text(text.replace("architectures: [amd64]", f"architectures: {architectures}"))
     mirror = f"--binaries-url={server.url}/v{{version}}/{{arch}}"
@@ -99,6 +105,19 @@ def test_it_gets_both_architectures_for_the_upgrade_and_its_rollback_and_repairs
         assert len(re.findall(r"/kube(?:adm|let|ctl)\n|/kube-[a-z-]+:", again.stderr)) == 2
         assert "s390x" in download(server, tmp_path / "other", "[s390x]", code=4).stderr
         assert not (tmp_path / "other/index.json").exists()
+
+
+def test_releases_that_the_rules_do_not_know_need_no_kubeadm(server, tmp_path, monkeypatch):
+    versions, directory = ("v1.36.98", "v1.36.99"), tmp_path / "downloads"
+    text = PLAN.read_text().replace("v1.36.3", versions[0]).replace("v1.36.8", versions[1])
+    components = ("apiserver", "controller-manager", "scheduler", "proxy")
+    images = {f"kube-{name}:{version}" for name in components for version in versions}
+    with registry_with(tmp_path, monkeypatch, {*images, "etcd:3.6.9-0", "coredns/coredns:v1.99.1", "pause:3.99"}):
+        download(server, directory, "[amd64]", text=text)
+    tags = {"coredns": "v1.99.1", "etcd": "3.6.9-0", "pause": "3.99"}
+    assert json.loads((directory / "index.json").read_text())["image_tags"] == dict.fromkeys(versions, tags)
+    assert all((directory / f"image/amd64/{name}/{tag}.tar").is_file() for name, tag in tags.items())
+    assert not list(directory.rglob("*src*"))
 
 
 def test_it_asks_for_a_new_plan_and_for_skopeo(server, tmp_path, monkeypatch):

@@ -32,6 +32,7 @@ def download_packages(files, root, kind):
         repositories.fetch_package("v1.35", name, "1.35.4", "amd64")
     repositories.fetch_package("v1.34", "kubelet", "1.34.4", "amd64")
     repositories.fetch_newest_key()
+    repositories.check_keys()
 
 
 def must(machine, *words):

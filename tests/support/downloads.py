@@ -2,14 +2,35 @@
 
 from __future__ import annotations
 
+import gzip
 import hashlib
+import io
 import json
 import socket
 import subprocess
+import tarfile
 from contextlib import closing, contextmanager
 
 from tests.lab.until import until
 from tests.support.node.oci import oci_archive
+
+CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
+
+
+def constants_of(minor, etcd="3.6.9-0"):
+    """The parts of kubeadm's constants.go that name images. Only the entry of this minor version has this etcd."""
+    table = f'\t\t{minor - 1}: "3.5.1-0",\n\t\t{minor}: "{etcd}",\n\t\t{minor + 1}: "3.9.1-0",\n'
+    names = '\tDefaultEtcdVersion = "3.9.1-0"\n\tCoreDNSVersion = "v1.99.1"\n\tPauseVersion = "3.99"\n'
+    return f"const (\n{names})\n\nvar (\n\tSupportedEtcdVersion = map[uint8]string{{\n{table}\t}}\n)\n"
+
+
+def source_archive(text, path=CONSTANTS):
+    """A kubernetes-src.tar.gz with one file."""
+    content, entry = io.BytesIO(), tarfile.TarInfo(path)
+    entry.size = len(text.encode())
+    with tarfile.open(fileobj=content, mode="w") as archive:
+        archive.addfile(entry, io.BytesIO(text.encode()))
+    return gzip.compress(content.getvalue(), mtime=0)
 
 
 def write_directory(directory, files):

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
 
 _SILENCE_SECONDS = 2.5
-_KUBEADM = "The kubeadm of a release whose image tags this version does not know. Repeatable."
+_KUBEADM = "Ask this kubeadm for its image tags, if the release's source code is unavailable. Repeatable."
 _PACKAGES = "Mirror of the package repositories, with {minor} in it.  [default: pkgs.k8s.io]"
 _BINARIES = "Mirror of the plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]"
 
@@ -39,12 +39,13 @@ def download(
     Run it on a machine with internet access and skopeo. The plan may be blocked. If it is interrupted, run it again.
     It prints the directory's digest. Carry the directory to the cluster, and plan again with --downloads-dir.
     """
-    from kubectl_upgrade.cli.commands.show_downloads import require_known_tags
     from kubectl_upgrade.cli.waves.directory import read_wave
     from kubectl_upgrade.downloader.files import RETRY, Files
     from kubectl_upgrade.downloader.fill import Sources, fill_directory
+    from kubectl_upgrade.downloader.image_tags import published_image_tags
     from kubectl_upgrade.downloader.images import find_skopeo
     from kubectl_upgrade.report.downloads import Downloads
+    from kubectl_upgrade.rules import images_with
     from kubectl_upgrade.world.downloads_directory import index_digest
     from kubectl_upgrade.world.local_kubeadm import default_image_tags
 
@@ -58,23 +59,27 @@ def download(
         read_wave(file, lambda _member, plan, _data: plans.append(plan))
     else:
         plans.append(load_plan(file))
-    wanted = Downloads(dict(map(default_image_tags, kubeadm or ())))
+    tags = dict(map(default_image_tags, kubeadm or ()))
     for plan in plans:
         _require_usable(plan)
-        wanted.add(plan)
-        wanted.add_rollback(plan)
-    require_known_tags(wanted)
     find_skopeo()
-    for note in sorted(wanted.notes):
-        notify(f"note: {note}")
+    releases = {version for plan in plans for hop in plan.hops for version in (hop.from_, hop.to)}
     architectures = sorted({one for plan in plans for one in plan.architectures})
     try:
         directory.mkdir(mode=0o755, parents=True, exist_ok=True)
         with _progress() as report:
+            for version in sorted(release for release in releases - tags.keys() if not images_with(release)):
+                tags[version] = published_image_tags(version, sources.binaries_url, report)
+            wanted = Downloads(tags)
+            for plan in plans:
+                wanted.add(plan)
+                wanted.add_rollback(plan)
             index = fill_directory(Files(directory, report), wanted, architectures, sources)
     except OSError as error:
         message = f"cannot write to {directory}: {error.strerror or error}"
         raise StepError(message, f"check its free space and permissions, then {RETRY}") from error
+    for note in sorted(wanted.notes):
+        notify(f"note: {note}")
     size = f"{several(len(index.files), 'file')} ({sum(one.size for one in index.files) >> 20} MiB)"
     notify(f"{directory} has {size} for {', '.join(architectures)}")
     notify("Carry it to the cluster, and plan again with --downloads-dir. That plan must show this digest:")

@@ -36,12 +36,7 @@ def show_downloads(file: Path, output: str, kubeadms: Sequence[Path]) -> None:
     else:
         data = {"downloads": [row._asdict() for row in rows], "unknownImageTags": [*map(str, unknown)], "notes": notes}
         typer.echo(as_text(data, output), nl=False)
-    require_known_tags(downloads)
-
-
-def require_known_tags(downloads: Downloads) -> None:
-    """Raise UsageError if only a release's own kubeadm knows its image tags."""
-    if unknown := sorted(downloads.unknown):
+    if unknown:
         raise UsageError(
             "the list is incomplete: this version of upgrade-cp does not know the tags of etcd, CoreDNS and pause in "
             f"kubeadm {', '.join(map(str, unknown))}",

@@ -5,6 +5,8 @@ Signatures are not verified, so the result is only reported. On the node, apt de
 
 from __future__ import annotations
 
+import re
+from base64 import b64decode
 from collections.abc import Iterator, Sequence
 from hashlib import sha1
 
@@ -18,13 +20,19 @@ _SIGNS_DATA = 0x02
 _VERSION = b"\x04"
 _OLD_HEADER, _NEW_HEADER = 0x80, 0xC0
 _TWO_BYTES, _FIVE_BYTES = 192, 255
+_ARMORED = re.compile(rb"(?m)^-----BEGIN PGP (?:PUBLIC KEY BLOCK|SIGNATURE)-----\s+(?:\w+: .*\s+)*([A-Za-z0-9+/\s]+)")
 
 # the body of a key packet, and those of the signatures that follow it
 _SignedKey = tuple[bytes, list[bytes]]
 
 
-def signing_keys(keyring: bytes) -> tuple[SigningKey, ...]:
-    """The primary keys of a keyring. ValueError or IndexError if it is malformed."""
+def dearmored(file: bytes) -> bytes:
+    """The keys or signatures of a file in binary. ValueError if it is malformed."""
+    return b"".join(b64decode(block + b"==") for block in _ARMORED.findall(file)) or file
+
+
+def signing_keys(keyring: bytes, signature: bytes | None = None) -> tuple[SigningKey, ...]:
+    """A keyring's primary keys, or only those that `signature` names. ValueError or IndexError if it is malformed."""
     certificates: list[list[_SignedKey]] = []
     for tag, body in _packets(keyring):
         if tag == _PRIMARY_KEY:
@@ -33,12 +41,19 @@ def signing_keys(keyring: bytes) -> tuple[SigningKey, ...]:
             certificates[-1].append((body, []))
         elif tag == _SIGNATURE:
             certificates[-1][-1][1].append(body)
+    if signature is not None:
+        # every version of the signature format has the key's ID, which is the end of its fingerprint
+        certificates = [keys for keys in certificates if any(_fingerprint(key)[-8:] in signature for key in keys)]
     return tuple(_signing_key(primary, subkeys) for primary, *subkeys in certificates if primary[0][:1] == _VERSION)
+
+
+def _fingerprint(key: _SignedKey) -> bytes:
+    return sha1(b"\x99" + (len(key[0]) & 0xFFFF).to_bytes(2) + key[0], usedforsecurity=False).digest()
 
 
 def _signing_key(primary: _SignedKey, subkeys: Sequence[_SignedKey]) -> SigningKey:
     """A key with signing subkeys is usable until the last of them expires."""
-    digest = sha1(b"\x99" + (len(primary[0]) & 0xFFFF).to_bytes(2) + primary[0], usedforsecurity=False).digest()
+    digest = _fingerprint(primary)
     expiries = [_expiry(primary, digest)]
     signing = [_expiry(key, digest) for key in subkeys if _flags(key, digest) & _SIGNS_DATA]
     if signing and all(signing):

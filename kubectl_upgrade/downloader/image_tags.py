@@ -1,0 +1,54 @@
+"""Reads the tags of etcd, CoreDNS and pause from the source code that a release publishes next to its binaries."""
+
+from __future__ import annotations
+
+import re
+import tarfile
+import zlib
+from collections.abc import Callable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubectl_upgrade.downloader.files import Files, NotPublishedError
+from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.report.downloads import binary_url
+
+_ARCHIVE = "kubernetes-src.tar.gz"
+_CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
+_TAG = r'"([A-Za-z0-9][A-Za-z0-9._-]*)"'
+
+
+def published_image_tags(version: Version, binaries_url: str, report: Callable[[str], None]) -> dict[str, str]:
+    """Image name → the tag that this release of kubeadm uses. Raises PreflightError if the source does not say."""
+    release_url = re.sub(r"(\{version\}[^/]*).*", r"\1", binaries_url).replace("{version}", version.bare)
+    try:
+        with TemporaryDirectory() as scratch:
+            archive = Files(Path(scratch), report).fetch_verified(f"{release_url}/{_ARCHIVE}", f"binary/{_ARCHIVE}")
+            return _tags(_constants(archive), version.minor)
+    except (NotPublishedError, ValueError, EOFError, tarfile.TarError, zlib.error) as error:
+        raise PreflightError(
+            f"cannot read the image tags of kubeadm {version} from its source code: {error}",
+            fix=f"if you use a mirror, copy {_ARCHIVE} and its checksum from dl.k8s.io to {release_url}; otherwise "
+            f"download {binary_url('kubeadm', version)}, and repeat this command on Linux with --kubeadm FILE",
+        ) from error
+
+
+def _constants(archive: Path) -> str:
+    with tarfile.open(archive) as source:
+        for member in source:
+            if member.name.endswith(_CONSTANTS) and member.isfile() and (file := source.extractfile(member)):
+                return file.read().decode()
+    raise ValueError(f"{_ARCHIVE} has no {_CONSTANTS}")
+
+
+def _tags(constants: str, minor: int) -> dict[str, str]:
+    coredns = re.search(rf"^\s*CoreDNSVersion += {_TAG}", constants, re.MULTILINE)
+    pause = re.search(rf"^\s*PauseVersion += {_TAG}", constants, re.MULTILINE)
+    etcd_table = constants.partition("SupportedEtcdVersion = map")[2].partition("}")[0]
+    etcd = {int(key): tag for key, tag in re.findall(rf"^\s*(\d+): +{_TAG}", etcd_table, re.MULTILINE)}
+    # kubeadm uses the nearest entry for a minor version outside the table, which may be its own
+    nearest = min(max(minor, min(etcd, default=0)), max(etcd, default=0))
+    if not (coredns and pause and nearest in etcd):
+        raise ValueError(f"{_CONSTANTS} does not define CoreDNSVersion, PauseVersion and SupportedEtcdVersion")
+    return {"coredns": coredns[1], "etcd": etcd[nearest], "pause": pause[1]}
