@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
 from kubectl_upgrade.model.download_index import DOWNLOAD_AGAIN, DownloadIndex
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY, Setting
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import is_worker_image, needed_images
@@ -83,8 +86,8 @@ def _ignores_pins(runtime: str) -> bool:
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
-    reads=("downloads", "nodes", "pod_images"),
-    only_planning=True,
+    reads=("downloads", "kubeadm_config", "kubelet_values", "nodes", "pod_images"),
+    on_nodes=("host", "kubelet_config"),
     only_uploads=True,
 )
 def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -92,8 +95,10 @@ def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Fin
 
     A container with imagePullPolicy: Always needs its registry at every start. An evicted pod needs its image on the
     node to which it moves, and the health gate would notice that only after the drain. The check considers every
-    schedulable node without a taint. A Node lists only its 50 largest images by default, so it may have more.
+    schedulable node without a taint. A Node lists only its 50 largest images by default, so it may have more. A
+    kubelet pulls even an image that it has, if its imagePullCredentialsVerificationPolicy does not exempt that image.
     """
+    yield from _verifying_kubelets(facts, context)
     if isinstance(facts.pod_images, Unknown):
         return
     if always := [one.image for one in facts.pod_images if one.of_kubeadm and one.always_pulled]:
@@ -105,12 +110,46 @@ def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Fin
     if always := [one.image for one in applications if one.always_pulled]:
         message = f"evicted pods with imagePullPolicy: Always need a registry for {some_of(always)}"
         yield Finding(Level.WARN, message, fix="unless the nodes can reach it, set imagePullPolicy: IfNotPresent")
-    index = facts.downloads.index if facts.downloads else DownloadIndex()
-    dns = (one for one in facts.pod_images if one.of_kubeadm and "/coredns:" in one.image)
-    applications += (one for one in dns if not all(index.image(one.image, node.architecture) for node in facts.linux))
-    receivers = {node.name for node in facts.linux if not (node.taints or node.cordoned)}
-    lacking = {one.image: sorted(receivers - one.nodes) for one in applications}
+    if facts.downloads:  # a resumed run may have no directory
+        index = facts.downloads.index
+        dns = (one for one in facts.pod_images if one.of_kubeadm and "/coredns:" in one.image)
+        applications += (one for one in dns if not all(index.image(one.image, to.architecture) for to in facts.linux))
+    lacking = {one.image: one.missing_on for one in applications}
     if missing := [f"{image} (not on {some_of(nodes)})" for image, nodes in lacking.items() if nodes]:
         message = f"a drain may move pods to nodes that do not list their images: {some_of(missing)}"
         fix = "unless the nodes can pull them, import them there with `ctr --namespace k8s.io images import FILE`"
         yield Finding(Level.WARN, message, fix=fix)
+
+
+def _verifying_kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    tags = facts.downloads.index.image_tags.get(str(context.target)) if facts.downloads else None
+    # the container runtime pulls the pause image, without the kubelet
+    images = [image for image in needed_images(facts.kubeadm_config, context.target, tags) if "/pause:" not in image]
+    alike = defaultdict[tuple[Setting, str], list[str]](list)
+    for node, host in answering_nodes(facts):
+        if isinstance(config := host.kubelet_config, Unknown) or not node.has_containerd:
+            continue
+        names = [image.rpartition(":")[0] for image in images if node.control_plane or is_worker_image(image)]
+        # new static pods and kube-proxy start before kubeadm regenerates the kubelet's configuration
+        for regenerated in (True, False):
+            policy, allowlist = (
+                config.setting(name, facts.kubelet_values.get(name, ""), regenerated=regenerated)
+                for name in (PULL_POLICY, PULL_ALLOWLIST)
+            )
+            if refused := [name for name in names if _is_verified(name, policy.value, allowlist.value)]:
+                alike[policy, ", ".join(refused)].append(node.name)
+                break
+    for (policy, refused_images), nodes in alike.items():
+        message = f"with {PULL_POLICY}: {policy.value}, the kubelet needs a registry for {refused_images}"
+        fix = (
+            f"in {policy.source}, set NeverVerifyAllowlistedImages and list these images in {PULL_ALLOWLIST}, then "
+            "restart the kubelets with that configuration; if the nodes can reach the registry, waive this check"
+        )
+        yield finding_on(nodes, Level.BLOCKER, message, fix)
+
+
+def _is_verified(name: str, policy: str, allowlist: str) -> bool:
+    """Whether the kubelet asks the registry before it uses an imported image. An entry may end with `/*`."""
+    if policy == "NeverVerifyAllowlistedImages":
+        return not any(fnmatchcase(name, entry) for entry in allowlist.split())
+    return policy == "AlwaysVerify"

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
+from kubectl_upgrade.model.download_index import IN_AN_AIR_GAP
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.packages import ImageSeen, ImageState, Offers, Packages
@@ -25,6 +26,7 @@ from kubectl_upgrade.rules import (
 _UNKNOWN_FIX = (
     "the step fetch-packages checks again before anything changes, and stops the upgrade if the version is missing"
 )
+_SILENT_FIX = f"{_UNKNOWN_FIX}; {IN_AN_AIR_GAP}"
 
 
 @Check(
@@ -90,16 +92,17 @@ def _installed(packages: Packages, version: Version) -> bool:
 def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterator[tuple[Level, str, str]]:
     """Yield the level, message and fix of a finding, unless the repository has this version."""
     if isinstance(offers, Unknown):
-        yield Level.WARN, f"could not check whether the repository offers {version}: {offers.reason}", _UNKNOWN_FIX
+        yield Level.WARN, f"could not check whether the repository offers {version}: {offers.reason}", _SILENT_FIX
     elif version.line in offers.refused:
         why = offers.refused[version.line]
         fix = offers.fix_for(version.line) or (
-            "fix the cause on the node or the mirror; the check repository-key explains problems with the signing key"
+            "fix the cause on the node or the mirror; the check repository-key explains problems with the signing key; "
+            f"{IN_AN_AIR_GAP}"
         )
         if family == "binary":
             fix = (
                 "update the mirror, or specify one with --binaries-url; /etc/upgrade-cp/binaries on a node overrides "
-                "that flag"
+                f"that flag; {IN_AN_AIR_GAP}"
             )
         yield Level.BLOCKER, f"the package repository cannot be used for {version.line}: {why}", fix
     elif version in offers.versions:
@@ -113,7 +116,7 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
         yield (
             Level.WARN,
             f"could not check whether the repository offers {version}: {offers.silent[version.line]}",
-            _UNKNOWN_FIX,
+            _SILENT_FIX,
         )
     elif version in offers.partly:
         lacking = "kubelet" if offers.partly[version] == "kubeadm" else "kubeadm"

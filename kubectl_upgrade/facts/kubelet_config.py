@@ -11,6 +11,7 @@ import yaml
 
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY
 from kubectl_upgrade.model.names import FIELD_MANAGER, MANIFESTS_FOLDER
 from kubectl_upgrade.world import Json
 
@@ -49,9 +50,16 @@ def _writes(config_map: Json) -> Iterator[tuple[str, float]]:
 
 
 def plain_values(config_map: Json) -> dict[str, str]:
-    """Its settings that are a word or a number: `eventRecordQPS` → `0`."""
-    found = _configuration(config_map).items()
-    return {str(name): str(value) for name, value in found if type(value) in {str, int, float}}
+    """Its settings that are a word or a number, `eventRecordQPS` → `0`, and its allowlist of images."""
+    configuration = _configuration(config_map)
+    values = {str(name): str(value) for name, value in configuration.items() if type(value) in {str, int, float}}
+    return values | image_verification(configuration)
+
+
+def image_verification(configuration: Mapping[str, Any]) -> dict[str, str]:
+    """The settings of a KubeletConfiguration that say which images need a registry, as text."""
+    given = {name: configuration[name] or "" for name in (PULL_POLICY, PULL_ALLOWLIST) if name in configuration}
+    return {name: " ".join(map(str, value)) if isinstance(value, list) else str(value) for name, value in given.items()}
 
 
 def static_pod_path(config_map: Json) -> str:

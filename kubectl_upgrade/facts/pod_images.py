@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import NamedTuple
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import must_move
 from kubectl_upgrade.facts.shapes import NodeImagesShape, PodImagesShape
 from kubectl_upgrade.model.packages import PodImage
@@ -37,8 +38,10 @@ async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
         for image in images:
             nodes[_short_name(image)].add(name)
     kinds = {(use.image, use.always_pulled, use.of_kubeadm) for use in uses if use.moves or use.of_kubeadm}
+    receivers = {node.name for node in await read_nodes(cluster) if not (node.windows or node.taints or node.cordoned)}
+    missing = {image: tuple(sorted(receivers - nodes[_short_name(image)])) for image, _, _ in kinds}
     return tuple(
-        PodImage(image=image, always_pulled=always, of_kubeadm=of_kubeadm, nodes=frozenset(nodes[_short_name(image)]))
+        PodImage(image=image, always_pulled=always, of_kubeadm=of_kubeadm, missing_on=missing[image])
         for image, always, of_kubeadm in sorted(kinds)
     )
 

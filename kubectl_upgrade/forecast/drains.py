@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kubectl_upgrade.facts.pod_images import read_pod_images
 from kubectl_upgrade.facts.pods import by_namespace, read_pdbs
 from kubectl_upgrade.forecast.census import read_census
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
@@ -46,6 +47,8 @@ class Drains:
     ignored: Collection[str] = ()
     """the workloads of --ignore-workload"""
     limit_seconds: float
+    uploads: bool = False
+    """the plan uploads its images, so the nodes may have no registry"""
 
     @property
     def count(self) -> int:
@@ -67,10 +70,14 @@ async def evaluate_drains(  # noqa: PLR0913 - the two clusters, and what to do w
     census = await read_census(cluster)
     if isinstance(census, Unknown):
         return Forecast(drains=drains.count, incomplete=census.reason)
+    images = await read_pod_images(cluster) if drains.uploads else ()
+    if isinstance(images, Unknown):
+        return Forecast(drains=drains.count, incomplete=images.reason)
     workloads = Workloads(
         scheduler=Scheduler(ClusterCopy(relay, clock, began + drains.limit_seconds)),
         scheduler_names=scheduler_names,
         rules=DrainRules(census=census, matchers=by_namespace(matchers), surge=drains.surge, ignored=drains.ignored),
+        missing_on={use.image: use.missing_on for use in images if not use.of_kubeadm},
     )
     evaluation = _Evaluation(drains=drains, workloads=workloads, began=began, progress=progress)
     incomplete = [await evaluation.run()]

@@ -6,9 +6,10 @@ and node selectors, and its owner may be of any kind.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world import Json
 
 # These fields of containers and kinds of volumes make up most of a pod's size, and the scheduler does not read them.
@@ -33,6 +34,16 @@ def why_not_judged(pod: Json, schedulers: Collection[str]) -> str:
     if spec.get("resourceClaims"):
         return "its pods use ResourceClaims"
     return ""
+
+
+def registry_needs(pod: Json, missing_on: Mapping[str, tuple[str, ...]]) -> Iterator[str]:
+    """Why the pod's replacement may not start in an air gap. Images that `missing_on` does not list are not checked."""
+    for container in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())):
+        image = container.get("image", "")
+        if image in missing_on and container.get("imagePullPolicy") == "Always":
+            yield f"{image} needs a registry, because it has imagePullPolicy: Always"
+        elif missing_on.get(image):
+            yield f"{image} needs a registry or an import on {some_of(missing_on[image])}"
 
 
 def replacement(pod: Json) -> Json:

@@ -6,13 +6,13 @@ The copy has no kubelets, so a replacement counts as Ready as soon as it has a n
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.pods import controller, must_move
 from kubectl_upgrade.forecast.cluster_copy import deletion
 from kubectl_upgrade.forecast.drain_rules import DrainRules, Move
-from kubectl_upgrade.forecast.replacement import replacement, why_not_judged
+from kubectl_upgrade.forecast.replacement import registry_needs, replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
 from kubectl_upgrade.model.workloads import JOB
@@ -28,6 +28,8 @@ class Workloads:
     scheduler: Scheduler
     scheduler_names: Collection[str]
     rules: DrainRules
+    missing_on: Mapping[str, tuple[str, ...]]
+    """in an air gap: the image of an application → the nodes that lack it"""
     effects: defaultdict[Workload, Counter[Effect]] = field(default_factory=lambda: defaultdict(Counter))
     pending: list[Move] = field(default_factory=list)
     """moves whose replacement has no node"""
@@ -63,6 +65,7 @@ class Workloads:
         found = []
         for move in moves:
             effects = self.effects[move.workload]
+            effects.update(Effect("not-judged", reason=need) for need in registry_needs(move.pod, self.missing_on))
             if reason := why_not_judged(move.pod, self.scheduler_names):
                 effects[Effect("not-judged", reason=reason)] += 1
             else:

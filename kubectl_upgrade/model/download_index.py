@@ -13,6 +13,10 @@ FILE_PATH = r"(?=.{1,170}\Z)(deb|rpm|binary|image)(/[A-Za-z0-9][A-Za-z0-9._+-]*)
 KUBERNETES_BINARIES = ("kubeadm", "kubelet", "kubectl")
 # the package manager chooses their versions
 DEPENDENCIES = ("cri-tools", "kubernetes-cni")
+IN_AN_AIR_GAP = (
+    "if the nodes have no internet access or mirror, use `kubectl upgrade-cp download` and --downloads-dir (see "
+    "docs/guides/air-gap.md)"
+)
 DOWNLOAD_AGAIN = (
     "create a plan for this version, run `kubectl upgrade-cp download PLAN DIR` with it on a connected machine, and "
     "plan again with that directory"
@@ -40,7 +44,7 @@ class DownloadIndex:
 
     format: str = INDEX_FORMAT
     image_tags: dict[str, dict[str, str]] = field(default_factory=dict)
-    """version → image name → tag, according to the binaries of `download --kubeadm`"""
+    """version → image name → tag, according to a release's source code or to `download --kubeadm`"""
     files: tuple[DownloadedFile, ...] = ()
 
     def versions(self, kind: str, architecture: str) -> tuple[Version, ...]:

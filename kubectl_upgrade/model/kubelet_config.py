@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 KUBEADM_CONFIG_FILE = "/var/lib/kubelet/config.yaml"
 CONFIG_MAP = "the ConfigMap kubelet-config"
+PULL_POLICY, PULL_ALLOWLIST = "imagePullCredentialsVerificationPolicy", "preloadedImagesVerificationAllowlist"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,8 @@ class ManagerState:
 class KubeletConfig:
     """What a node's kubelet reads when it starts (kubelet-config.sh).
 
-    Only top-level fields whose value is a boolean, a number or a single word are kept: others may hold a secret.
+    Only top-level fields whose value is a boolean, a number or a single word are kept: others may hold a secret. The
+    exception is PULL_ALLOWLIST, whose entries are separated by spaces.
     """
 
     path: str = KUBEADM_CONFIG_FILE

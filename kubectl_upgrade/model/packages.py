@@ -184,5 +184,5 @@ class PodImage:
     always_pulled: bool
     of_kubeadm: bool
     """the pods are control plane components, kube-proxy or CoreDNS"""
-    nodes: frozenset[str]
-    """those that are known to have it"""
+    missing_on: tuple[str, ...]
+    """the nodes to which a drain can move any pod, and which are not known to have it"""

@@ -98,3 +98,5 @@ class Backup:
     """its API server emulates an earlier minor, between the two steps of an upgrade"""
     on_demand: bool = False
     """it belongs to no upgrade, so no rollback uses it; its name has the version that the cluster was running"""
+    uploads: bool = False
+    """its run used a downloads directory; earlier versions of this tool did not record that"""

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks import CheckResult, run_checks
+from kubectl_upgrade.checks.air_gap import downloads_directory
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.external_etcd import snapshot_images
 from kubectl_upgrade.checks.kubelets import shrinking_nodes
@@ -349,6 +350,13 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
         raise PreflightError(failed_login.message, failed_login.fix)
     names = [node.name for node in leader_first(facts)]
     chosen = choose_backups(newest_apiserver(facts), backups_of(facts.hosts, names), short_run_id)
+    used_downloads = any(backup.uploads for backup in chosen.values())
+    if used_downloads and downloads is None and downloads_directory.name not in options.waived:
+        raise UsageError(
+            "the upgrade used a downloads directory, which also has the files for its rollback, but none was given",
+            fix="add --downloads-dir DIR, or set $UPGRADE_CP_DOWNLOADS_DIR; if the nodes can now reach a repository "
+            f"and a registry, add --waive '{downloads_directory.name}=REASON@until=YYYY-MM-DD' instead",
+        )
     target = target_of(chosen)
     source = with_objects(chosen, names)
     saved_question = f"saved-config-maps {chosen[source].name}"

@@ -9,6 +9,7 @@ from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.checks.machines import managed_control_plane
 from kubectl_upgrade.checks.packages import os_supported
 from kubectl_upgrade.checks.versions import too_old
+from kubectl_upgrade.model.download_index import IN_AN_AIR_GAP
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.logins import control_plane_login_error
@@ -114,7 +115,7 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
                 f"could not determine which releases of {line} ({reason}) every control plane can install:\n"
                 + "\n".join(_offered(offers, known, line)),
                 fix="check the connection from these nodes to their repository and plan again, or specify the "
-                "version: --to vX.Y.Z",
+                f"version: --to vX.Y.Z; {IN_AN_AIR_GAP}",
             )
         if skipped := list(_skipped({name: offers[name] for name in known if not known[name]}, line)):
             raise PreflightError(
@@ -129,7 +130,7 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
             + "\n".join(_offered(offers, known, line)),
             fix="; ".join(sorted(fixes - {""}))
             or f"publish {line} in the repositories of these nodes (a mirror may be out of date), or choose a "
-            f"version with --to: {LATEST_PATCH}, vX.Y or vX.Y.Z",
+            f"version with --to: {LATEST_PATCH}, vX.Y or vX.Y.Z; {IN_AN_AIR_GAP}",
         )
     return max(common)
 

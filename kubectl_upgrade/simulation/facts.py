@@ -240,6 +240,7 @@ def _kubelet_answer(cluster: ModelCluster, asking: Node, name: str) -> str:
 def _backups(cluster: ModelCluster, node: Node) -> list[str]:
     now, kib = int(cluster.epoch.timestamp() + cluster.now), node.etcd_database // 1024
     lines = [f"on-demand {name}" for name in node.on_demand_backups]
+    lines += [f"uploads {name}" for name, saved in node.saved_states.items() if saved.uploads]
     lines += [f"incomplete {name} {now} {kib}" for name in sorted(node.partial_backups)]
     return lines + [
         f"backup {name} {int(cluster.epoch.timestamp() + saved.made)} {kib} {_yes(bool(saved.config_maps))} "

@@ -138,6 +138,7 @@ class SavedState:
     config_maps: Mapping[str, Json]
     """kubeadm's ConfigMaps by name; empty when they could not be saved"""
     dns_resources: Json
+    uploads: bool = False
     kubeadm_flags: tuple[str, ...]
 
 

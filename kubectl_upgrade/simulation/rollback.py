@@ -36,6 +36,7 @@ def current_state(action: Action) -> SavedState:
             if node.admin_conf and (found := action.cluster.store.find(CONFIG_MAPS, name, KUBE_SYSTEM))
         },
         dns_resources=_dns_resources(action),
+        uploads=bool(node.uploads),
         kubeadm_flags=tuple(node.kubelet.kubeadm_flags),
     )
 

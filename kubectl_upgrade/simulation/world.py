@@ -44,7 +44,7 @@ class VirtualClock:
         return asyncio.get_running_loop().time()
 
     def now(self) -> datetime:
-        return self._client.cluster.epoch + timedelta(seconds=self.monotonic())
+        return self._client.cluster.epoch + timedelta(seconds=self._client.cluster.now)
 
     async def sleep(self, seconds: float) -> None:
         # a rounding error must not stop the virtual time in a loop that sleeps for what is left until a deadline

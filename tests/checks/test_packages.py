@@ -19,7 +19,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden
-from tests.support.checks import TARGET, found, host_of, with_host, with_system
+from tests.support.checks import TARGET, findings_of, found, host_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
 
@@ -173,6 +173,11 @@ def test_a_repository_without_the_target_is_reported(healthy: Facts, case: str, 
     )
     assert (result, node) == (level, "w2")
     golden.check(message, expected)
+
+
+def test_a_repository_that_does_not_answer_points_to_download(healthy: Facts) -> None:
+    (finding,) = findings_of(with_facts(healthy, "w2", offers=recorded("offers", "silent")), "packages-offered")
+    assert "upgrade-cp download" in finding.fix
 
 
 def test_nodes_with_the_same_problem_share_one_line(healthy: Facts) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -91,6 +92,17 @@ def collect_images(lab):
     return lab.run("w1", "ctr -n k8s.io images ls -q").out.split()
 
 
+def roll_back_from_a_new_shell(operator, directory):
+    """The two commands of docs/guides/rollback.md, without the upgrade's state or flags, and one correction."""
+    back = directory / "rollback.yaml"
+    assert "--downloads-dir" in operator.run("rollback", "-o", str(back), code=2).stderr
+    assert not back.exists()
+    planned = operator.run("rollback", "-o", str(back), "--downloads-dir", str(directory / "downloads"))
+    (suggested,) = lines_with(planned.stderr, "kubectl upgrade-cp apply")
+    plan, *flags = shlex.split(suggested.partition("kubectl upgrade-cp apply")[2])
+    apply(operator, plan, flags, OLD)
+
+
 def test_apt_upgrades_despite_interruptions_and_rolls_back(tmp_path):
     with new_cluster("an air gap with apt", 1, 1, like_ubuntu=True, **DOWNLOADED_HOP) as lab:
         operator = Operator(lab, tmp_path / "state")
@@ -113,8 +125,7 @@ def test_apt_upgrades_despite_interruptions_and_rolls_back(tmp_path):
         apply(operator, plan, flags, NEW)
 
         lab.run("cp1", f"ctr -n k8s.io images rm --sync registry.k8s.io/kube-apiserver:{OLD}")
-        (tmp_path / "back.yaml").write_text(operator.run("rollback", *flags).stdout)
-        apply(operator, str(tmp_path / "back.yaml"), flags, OLD)
+        roll_back_from_a_new_shell(Operator(lab, tmp_path / "other-state"), tmp_path)
 
 
 def test_dnf_upgrades_with_a_sudo_password(tmp_path):

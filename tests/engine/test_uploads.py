@@ -6,22 +6,29 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StoppedError, UsageError
-from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.facts import StaticPod
+from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
+from kubectl_upgrade.planner.inventory import control_plane_entry
 from kubectl_upgrade.planner.options import Maintenance, Selection
+from kubectl_upgrade.report.downloads import Downloads
 from kubectl_upgrade.report.review import review
 from kubectl_upgrade.rules import images_with
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
 from tests.support.apps import App
 from tests.support.downloads import write_directory
 from tests.support.drains import options, small
-from tests.support.operator import assert_upgraded, leftovers, when_step_ends
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_ends
 from tests.support.output import lines_with
-from tests.support.rollback import rollback_plan
+from tests.support.rollback import OPTIONS, rollback_plan
+from tests.support.sample_facts import sample_facts, waivers
 
 KUBEADM = "deb/v1.35/amd64/kubeadm_1.35.4-1.1.deb"
 
@@ -189,3 +196,73 @@ async def test_images_that_need_a_registry_are_named(directory):
     assert lines_with(found, "warn", "eager", "Always")
     assert lines_with(found, "blocker", "component")
     assert "everywhere" not in found
+
+
+async def test_prepare_and_apply_check_the_images_of_applications_again(directory):
+    operator = carrying(directory)
+
+    def run_on(name, node):
+        for pod in App(operator.model, name, node, space="shop").pods:
+            pod["spec"] = {**pod["spec"], "containers": [{"name": "main", "image": "lonely"}]}
+
+    async def warnings():
+        results = (await examine(operator.world(), plan)).check_results
+        return [
+            str(result) for result in results if (result.check, result.result) == ("images-without-registry", "warn")
+        ]
+
+    plan = await operator.plan(options=options())
+    assert await warnings() == []
+    run_on("first", "w1")
+    assert lines_with(*await warnings(), "lonely", "w2")
+    run_on("second", "w2")
+    assert await warnings() == []
+
+
+async def test_a_kubelet_config_that_refuses_uploaded_images_blocks_until_they_are_allowed(directory):
+    operator = carrying(directory)
+    config = operator.model.store.find(CONFIG_MAPS, "kubelet-config", "kube-system")
+    config["data"]["kubelet"] += "imagePullCredentialsVerificationPolicy: NeverVerifyAllowlistedImages\n"
+    operator.model.store.touch(config)
+    assert lines_with(
+        findings(await operator.plan(options=options())), "blocker images-without", "cp1", "kube-apiserver"
+    )
+    config["data"]["kubelet"] += "preloadedImagesVerificationAllowlist: [registry.k8s.io/*]\n"
+    operator.model.store.touch(config)
+    assert not lines_with(findings(await operator.plan(options=options())), "blocker")
+
+
+@pytest.mark.slow
+async def test_a_rollback_from_another_machine_asks_for_the_directory(directory):
+    operator = carrying(directory)
+    plan = await operator.plan(options=options())
+    await operator.apply(plan)
+    colleague = Operator(operator.model)
+    with pytest.raises(UsageError) as refused:
+        await rollback_plan(colleague)
+    assert lines_with(refused.value.fix, "--downloads-dir", "--waive 'downloads-directory=")
+    assert (await rollback_plan(replace(colleague, downloads=directory))).downloads == plan.downloads
+    await colleague.apply(
+        await rollback_plan(colleague, options=replace(OPTIONS, waivers=waivers("downloads-directory")))
+    )
+    assert_upgraded(operator.model, "v1.34.4")
+
+
+async def test_a_plan_without_a_repository_points_to_download():
+    operator = small()
+    operator.model.withdrawn.add("all")
+    checked = await check_upgrade(operator.world(), RequestedVersion.parse("v1.35.4"), options())
+    assert lines_with("\n".join(map(str, checked.check_results)), "upgrade-cp download", "--downloads-dir")
+    with pytest.raises(PreflightError) as refused:
+        await operator.plan("v1.35", options())
+    assert "upgrade-cp download" in refused.value.fix
+
+
+async def test_the_etcd_image_for_a_rollback_is_the_one_that_runs():
+    facts = sample_facts()
+    version = facts.hosts["cp1"].etcd.version
+    etcd = StaticPod(component="etcd", node="cp1", image=f"registry.k8s.io/etcd:{version}-2", ready=True)
+    entry = control_plane_entry(replace(facts, static_pods=(*facts.static_pods, etcd)), facts.control_planes[0])
+    downloads = Downloads()
+    downloads.add_rollback(replace(await small().plan(options=options()), control_planes=(entry,)))
+    assert {image.version for image in downloads.running_images} == {f"{version}-2"}

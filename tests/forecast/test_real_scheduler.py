@@ -32,10 +32,10 @@ def objects(copy):
             found.send("DELETE", collection)
 
 
-def forecast(copy, *, at_once=1, profiles=(), surge=(), nodes=WORKERS):
+def forecast(copy, *, at_once=1, profiles=(), nodes=WORKERS, **drains):
     """The effects on each workload, without reasons, and the forecast itself."""
     with copy.scheduler(*profiles):
-        found = copy.forecast(Drains(stages=[DrainStage(nodes, at_once)], surge=surge, limit_seconds=600))
+        found = copy.forecast(Drains(stages=[DrainStage(nodes, at_once)], limit_seconds=600, **drains))
     assert (found.incomplete, found.evaluated) == ("", len(nodes))
     effects = {
         workload.name.removeprefix("default/"): [" ".join(filter(None, effect[:3])) for effect in effects]
@@ -174,3 +174,18 @@ def test_a_used_copy_is_not_given_to_a_second_client(copy):
         assert copy.ask(b"BEGIN\n") == b""
         assert relay.wait(30) == 75
         assert copy.ask(b"BEGIN\n") is None
+
+
+def test_in_an_air_gap_a_workload_that_needs_a_registry_is_not_unaffected(copy, objects):
+    for name in WORKERS:
+        images = [{"names": ["docker.io/library/imported:1"]}, {"names": ["docker.io/library/eager:1"]}]
+        status = {"images": images, "nodeInfo": {"kubeletVersion": "v1.37.3"}}
+        objects.send("PATCH", f"/api/v1/nodes/{name}/status", {"status": status})
+    for name, policy in (("lonely", "IfNotPresent"), ("imported", "IfNotPresent"), ("eager", "Always")):
+        containers = [{"name": "main", "image": f"{name}:1", "imagePullPolicy": policy}]
+        for number, node_name in enumerate(("w1", "w2")):
+            objects.run(pod(name, number, containers=containers), node_name)
+    effects, text = forecast(copy, nodes=("w1",), uploads=True)
+    assert effects == {"lonely": ["not-judged"], "imported": [], "eager": ["not-judged"]}
+    assert lines_with(text, "lonely:1", "w3")
+    assert lines_with(text, "eager:1", "Always")

@@ -174,6 +174,15 @@ def test_a_damaged_backup_is_made_again(etcd: Machine) -> None:
     assert etcd.must(f"cat {PLACE}/etcd.db; ls {BACKUPS}") == "snapshot\n0123-v1.35.4\n"
 
 
+@pytest.mark.parametrize("uploads", [False, True])
+def test_a_backup_records_that_its_run_had_uploads(etcd: Machine, uploads: bool) -> None:  # noqa: FBT001 - a parameter
+    if uploads:
+        assert etcd.act("upload-files", "v1.35.4", "offer", "amd64").code == 0
+    assert etcd.act("backup-etcd", "v1.35.4").code == 0
+    etcd.must(f"mv {PLACE} {BACKUPS}/01234567-v1.35.4")
+    assert [backup.uploads for backup in etcd.fact("backups")] == [uploads]
+
+
 def test_other_backups_are_kept_and_listed(etcd: Machine) -> None:
     other = f"{BACKUPS}/ffff-v1.34.9"
     etcd.must(f"mkdir -p -m 700 {BACKUPS} && mkdir {other} && head -c 3000000 /dev/zero >{other}/etcd.db")

@@ -46,6 +46,7 @@ def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str
         surge=frozenset(name for name in plan.surge if not is_ignored(name, ignored)),
         ignored=ignored,
         limit_seconds=step.limit_seconds,
+        uploads=bool(plan.downloads),
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubectl_upgrade.engine.handlers.uploads import downloads_of
+from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.text import some_of
@@ -13,18 +14,19 @@ from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import World
 
 
-async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> list[str]:
-    """Returns warnings. The nodes of a resumed run may have all their files, and one of them may be drained."""
+async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> tuple[VerifiedDownloads | None, list[str]]:
+    """Also returns warnings. The nodes of a resumed run may have all their files, and one of them may be drained."""
     if world.downloads and not (plan.downloads or plan.is_maintenance):
-        return ["warning: this plan uploads nothing, because it was created without --downloads-dir"]
+        return None, ["warning: this plan uploads nothing, because it was created without --downloads-dir"]
+    downloads = None
     try:
         for upload in plan.steps_of(UploadFiles):
-            await downloads_of(world, upload).verify(upload.digest)
+            downloads = await downloads_of(world, upload).verify(upload.digest)
     except UpgradeError as error:
         if not is_resumed:
             raise
-        return [f"warning: the run will stop if it has to upload more: {error.message}"]
-    return []
+        return None, [f"warning: the run will stop if it has to upload more: {error.message}"]
+    return downloads, []
 
 
 def check_workers_without_uploads(plan: Plan, facts: Facts, drifts: Drifts, *, is_resumed: bool) -> list[str]:

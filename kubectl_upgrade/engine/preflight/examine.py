@@ -25,6 +25,7 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
+from kubectl_upgrade.facts.pod_images import read_pod_images
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.clocks import ClockOffset, skew
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanError, PreflightError
@@ -101,7 +102,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     and PreflightError if a check finds a blocker. Once the run has changed nodes, problems on workers no longer stop
     it: it skips those workers or waits for them. Raises AlreadyDoneError if a new run would have nothing to do.
     """
-    notes = await verify_downloads(world, plan, is_resumed=bool(history or run))
+    downloads, notes = await verify_downloads(world, plan, is_resumed=bool(history or run))
     comparison = await compare(world, plan, history, run=run)
     facts, drifts = comparison.facts, comparison.drifts
     if not comparison.half_done:
@@ -118,6 +119,9 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     context = context_of_plan(plan, facts, comparison.run)
     read_pods = partial(read_kept_pods, world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
     facts = replace(facts, kept_pods=await retry_api(world.clock, read_pods, PREFLIGHT_RETRY_SECONDS))
+    if plan.downloads:
+        pod_images = await retry_api(world.clock, partial(read_pod_images, world.cluster), PREFLIGHT_RETRY_SECONDS)
+        facts = replace(facts, pod_images=pod_images, downloads=downloads)
     check_results = run_checks(facts, context, waived)
     blocking = _blocking(check_results, facts, comparison.half_done)
     if blocking:

@@ -8,6 +8,7 @@ from typing import Any
 
 from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.facts.kubelet_config import image_verification
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
 
 _WORD = re.compile(r"[A-Za-z]{1,16}")
@@ -46,12 +47,12 @@ def kubelet_config(lines: Lines) -> KubeletConfig:
 
 def _settings(layers: Iterable[tuple[NodeFile, Mapping[str, Any]]]) -> dict[str, Setting]:
     """Merge configurations; the last one that has a field wins."""
-    return {
-        str(name): Setting(text, file.path)
-        for file, configuration in layers
-        for name, value in configuration.items()
-        if (text := _harmless(value)) is not None
-    }
+    settings: dict[str, Setting] = {}
+    for file, configuration in layers:
+        texts = {str(name): _harmless(value) for name, value in configuration.items()}
+        texts |= image_verification(configuration)
+        settings |= {name: Setting(text, file.path) for name, text in texts.items() if text is not None}
+    return settings
 
 
 def _harmless(value: object) -> str | None:

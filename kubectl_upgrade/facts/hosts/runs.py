@@ -90,8 +90,8 @@ def backups(lines: Lines) -> tuple[Backup, ...]:
     """The backups on a control plane, oldest first."""
     found = [_backup(*line.split(" ")) for line in lines.all("backup")]
     found += [_incomplete(*line.split(" ")) for line in lines.all("incomplete")]
-    on_demand = set(lines.all("on-demand"))
-    found = [replace(one, on_demand=one.name in on_demand) for one in found]
+    on_demand, uploads = set(lines.all("on-demand")), set(lines.all("uploads"))
+    found = [replace(one, on_demand=one.name in on_demand, uploads=one.name in uploads) for one in found]
     return tuple(sorted((one for one in found if _NAME.fullmatch(one.name)), key=lambda one: one.made))
 
 

@@ -9,7 +9,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include await-etcd etcd-external etcd-member etcd-snapshot etcd-tools image-files on-demand-backups repair-member saved-objects
-include named-files require-space watch
+include named-files require-space uploads watch
 
 # Everything written here holds Secrets.
 umask 077
@@ -49,6 +49,9 @@ make_directory() {
     mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
     if [ -n "$id" ]; then
         mark_on_demand "$partial" "$keep"
+    elif uses_uploads; then
+        # `rollback` then asks for the downloads directory.
+        : >"$partial/.uploads" || fail_to_write "$partial"
     fi
 }
 

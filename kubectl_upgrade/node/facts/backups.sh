@@ -1,7 +1,7 @@
 # The backups on this control plane, the newest first: `backup NAME SECONDS KIB OBJECTS APISERVER ETCD [emulating]`, or
 # `incomplete NAME SECONDS KIB` for one that was interrupted or is being written. OBJECTS is yes if it has kubeadm's objects from the
 # API. APISERVER and ETCD are the images in its manifests, or `-`. `emulating`: its API server emulates an earlier minor.
-# A backup that belongs to no upgrade also has a line `on-demand NAME`.
+# A backup that belongs to no upgrade also has a line `on-demand NAME`, and one whose run uploaded its files `uploads NAME`.
 
 include static-pod
 
@@ -30,6 +30,7 @@ find "$backups" -mindepth 1 -maxdepth 1 -type d -printf '%T@ %f\n' 2>/dev/null |
         # A run may be renaming the directory at this moment.
         seconds=$(stat -c %Y "$directory/SHA256SUMS" 2>/dev/null || stat -c %Y "$directory" 2>/dev/null) && [ -n "$kib" ] || continue
         [ ! -e "$directory/.on-demand" ] || echo "on-demand $name"
+        [ ! -e "$directory/.uploads" ] || echo "uploads $name"
         if [ "${name%.partial}" != "$name" ] || [ ! -e "$directory/SHA256SUMS" ]; then
             echo "incomplete $name $seconds $kib"
             continue
