@@ -28,8 +28,8 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     kube-apiserver.yaml.bak (https://github.com/kubernetes/kubernetes/issues/136962). kubeadm then waits five minutes
     for a pod that never changes. Since v1.34, kubelets also reject static pods that mount a ConfigMap. If such a pod
     provides a virtual IP, the address disappears when the kubelet restarts (HasAPIObjectReference in
-    pkg/api/pod/util.go). The new kubelet may restart other static pods too, and one with imagePullPolicy: Always then
-    depends on its registry being available.
+    pkg/api/pod/util.go). A kubelet of a new minor version restarts all other static pods too, and one with
+    imagePullPolicy: Always then depends on its registry being available.
     """
     other_pods: dict[str, list[str]] = {}
     for node in facts.control_planes:

@@ -12,7 +12,13 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
-from kubectl_upgrade.steps.effects.restart import RESTART_KUBELET, before_stop, exchange, kubelet_binary
+from kubectl_upgrade.steps.effects.restart import (
+    RESTART_KUBELET,
+    STOP_OTHER_CONTAINERS,
+    before_stop,
+    exchange,
+    kubelet_binary,
+)
 from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored_errors_argument
 from kubectl_upgrade.steps.targets import NodeTarget
 
@@ -141,6 +147,7 @@ class RestartKubelet(Step):
         if site.is_control_plane:
             yield from before_stop(site.configuration)
         yield from (command("systemctl daemon-reload"), RESTART_KUBELET)
+        yield from only("for another minor version", command("systemctl {stop,start} kubelet"), STOP_OTHER_CONTAINERS)
         yield from only("if the new kubelet fails", *packages.reinstall_kubelet(site.packages))
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:

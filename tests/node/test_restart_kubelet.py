@@ -210,3 +210,29 @@ def test_an_etcd_that_keeps_running_stays_the_leader(kubelet: Machine, before: s
     kubelet.power_off(old)
     assert done.code == 0, done.text
     assert (MOVED in done.text) is moves
+
+
+UID = "0123456789abcdef" * 2
+KMS_PLUGIN = f"""\
+log=/var/lib/kubelet/pods/{UID}/containers/plugin/1a2b3c4d
+mkdir -p "${{log%/*}}" /var/log/pods/kube-system_kms-cp1_{UID} && touch "$log" /termination-log
+trap 'echo plugin exits >>/unit/calls; exit' TERM
+mount --bind "$log" /termination-log && touch /up && while :; do /usr/bin/sleep 0.05; done
+"""
+
+
+@pytest.mark.parametrize(
+    ("before", "calls"),
+    [("v1.35.3", ["restart kubelet"]), ("v1.34.9", ["stop kubelet", "plugin exits", "start kubelet"])],
+)
+def test_another_static_pod_is_stopped_between_the_kubelets_of_two_minors(kubelet, before, calls):
+    kubelet.write("/container", KMS_PLUGIN)
+    kubelet.program("sleep", '#!/bin/sh\nexec /usr/bin/sleep "$@"\n')
+    compiler = ["gcc", "-static", f'-DVERSION="{before}"', "-x", "c", "-o", str(kubelet.file("/opt/kubelet")), "-"]
+    subprocess.run(compiler, input=KUBELET, text=True, check=True, timeout=60)
+    old = kubelet.start("unshare --mount sh /container & exec /opt/kubelet")
+    kubelet.must("until [ -e /up ]; do sleep 0.05; done")
+    with healthz(kubelet, "ok"):
+        done = kubelet.act("restart-kubelet", "v1.35.4", "apt")
+    assert (done.code, kubelet.must("cat /unit/calls").splitlines()) == (0, ["daemon-reload", *calls]), done.text
+    kubelet.power_off(old)

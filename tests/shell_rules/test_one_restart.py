@@ -22,6 +22,7 @@ await_components() { record await_components "$1"; sleep; why=$symptom; unready=
 find_member() { :; }
 await_member() { status=$stored; }
 etcdctl() { echo "$stored"; }
+other_containers() { :; }
 query_member() { [ "$1" = up/version ]; }
 """
 ALL = "etcd kube-apiserver kube-scheduler"
@@ -248,3 +249,26 @@ def test_the_slowest_trial_sets_the_time_until_a_revert(shell, slowest, timeout)
 
 def test_a_worker_has_the_version_of_its_kubelet(shell):
     assert shell.run("node_version; manifest_image() { :; }; node_version").text.split() == ["v1.36.2", "v1.36.3"]
+
+
+NOTE_CONTAINERS = 'other_containers() { echo "$*"; }; stop_containers() { record stop_containers "$(cat)"; }'
+
+
+@pytest.mark.parametrize(("version", "recreated"), [("v1.37.0", "all"), ("v1.36.4", "etcd kube-apiserver")])
+def test_other_containers_stop_after_the_components_also_for_a_revert(shell, version, recreated):
+    stage(shell, "etcd", "etcd:3.6.9-0")
+    staged = "/stand-ins/.upgrade-cp-new-kubelet"
+    shell.write({staged: f"#!/bin/sh\necho Kubernetes {version}"})
+    new_kubelet = f"chmod +x {staged}; echo replaced /stand-ins/kubelet >>$exchange/files"
+    done = shell.run(f"{new_kubelet}; {NOTE_CONTAINERS}; unready=1; {REPLACE}")
+    following = [done.calls[at + 1] for at, call in enumerate(done.calls) if call == "stop_component etcd 8"]
+    assert [call.split() for call in following] == [["stop_containers", *recreated.split()]] * 2
+
+
+@pytest.mark.parametrize(("version", "recreated"), [("v1.35.0", "all"), ("v1.36.1", "etcd")])
+def test_a_recovery_compares_the_running_kubelet_with_the_saved_one(shell, version, recreated):
+    saved = "/stand-ins/.upgrade-cp-old-kubelet"
+    files = {saved: f"#!/bin/sh\necho Kubernetes {version}", f"{EXCHANGE}/files": "replaced /stand-ins/kubelet\n"}
+    shell.write(files | {f"{EXCHANGE}/open": ""})
+    done = shell.run(f"chmod +x {saved}; {NOTE_CONTAINERS}; unready=1; recover_exchange")
+    assert after(done, "stop_component etcd 8")[0].split()[:2] == ["stop_containers", recreated]

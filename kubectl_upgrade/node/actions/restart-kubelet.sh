@@ -4,7 +4,7 @@
 # where FAMILY (apt) has kept it, and the action still fails.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move
+include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move other-containers
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'
@@ -23,8 +23,19 @@ restart() {
         before_etcd_stops || fail_for_quorum "restart the kubelet, which recreates the static pods"
     fi
     info "restarting the kubelet"
-    systemctl restart kubelet || fail "systemctl restart kubelet failed" "$fix_error_above"
+    if running_kubelet >/dev/null && ! kubelet_keeps_static_pods && [ -n "$(other_containers all)" ]; then
+        restart_without_overlap
+    else
+        systemctl restart kubelet || fail "systemctl restart kubelet failed" "$fix_error_above"
+    fi
 }
+
+# The kubelet starts again even if this action is stopped.
+restart_without_overlap() (
+    on_exit 'systemctl start kubelet'
+    systemctl stop kubelet
+    other_containers all | stop_containers
+)
 
 binary=$(kubelet_binary)
 if is_kubelet_wrapper "$binary"; then

@@ -7,6 +7,8 @@ from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, o
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
 
 RESTART_KUBELET = command("systemctl restart kubelet")
+# node/lib/restart/other-containers.sh
+STOP_OTHER_CONTAINERS = other("stops the containers of other static pods and sidecars that the kubelet will recreate")
 # node/lib/restart/virtual-ip-move.sh
 VIRTUAL_IP = tuple(
     only(
@@ -48,6 +50,7 @@ def exchange() -> Effects:
     yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
     yield command("systemctl daemon-reload")
     yield command("systemctl {stop,reset-failed,start} kubelet")
+    yield STOP_OTHER_CONTAINERS
     yield from only("if you abort an interrupted replacement", RESTART_KUBELET)
 
 

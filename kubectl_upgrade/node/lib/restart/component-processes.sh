@@ -50,6 +50,11 @@ _is_another_pod() {
     '
 }
 
+# is_pod_of COMPONENT UID
+is_pod_of() {
+    pod_log_directories "$1" | grep -q "_$2\$" && ! _is_another_pod "$1" "$2"
+}
+
 # secure_port COMPONENT
 secure_port() {
     manifest_flag "$1" secure-port | grep . ||

@@ -2,11 +2,12 @@
 #
 # The functions below share these variables:
 #   restarting      the components that are stopped and started
+#   recreated       `all` if the kubelet changes its minor version, which recreates every static pod; otherwise those components
 #   stopped_at      when the kubelet was stopped, in seconds since the boot
 #   old_etcd_minor  etcd's minor version before the exchange
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
-include exchange component-processes component-health connection-hold leader-leases mounted-volumes
+include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -15,7 +16,7 @@ node_version() {
 
 # Recover from an interrupted attempt. Its new files stay if all are in place and the components are ready.
 recover_exchange() {
-    local restarting stopped_at why
+    local restarting recreated stopped_at why
     adopt_suspension
     if [ ! -e "$exchange/open" ]; then
         # It changed nothing, or the kubelet has restored the old files.
@@ -26,6 +27,7 @@ recover_exchange() {
     resume_hold
     if ! { all_exchanged && await_components 30; }; then
         restarting=$(local_components)
+        recreated=$(_pods_to_recreate saved_path)
         _restart_with_old_files keep-new-etcd || _fail_to_restore "an earlier attempt was interrupted"
         _await_old_components || fail "$why" "fix the cause on this node, then apply again"
     fi
@@ -57,9 +59,10 @@ replace_staged_files() {
 
 # For the functions that it calls, `pod_logs` is the directory of pod logs.
 _restart_with_new_files() {
-    local restarting stopped_at old_etcd_minor old_version unidentified why pod_logs
+    local restarting recreated stopped_at old_etcd_minor old_version unidentified why pod_logs
     pod_logs=$(find_pod_logs)
     restarting=$(_components_to_restart)
+    recreated=$(_pods_to_recreate staged_path)
     old_version=$(node_version)
     # shellcheck disable=SC2086 # a list of words
     unidentified=$(unidentified_component $restarting)
@@ -108,17 +111,31 @@ _abandon() {
 # the kubelet changes its minor version, which gives every static pod a new UID. The API server restarts with its etcd: without
 # etcd it does not answer, and the kubelet would wait for it before starting the new etcd.
 _components_to_restart() {
-    local kubelet running next component
-    kubelet=$(exchanged_paths | grep '/kubelet$')
-    if [ -n "$kubelet" ]; then kubelet=$(staged_path "$kubelet"); else kubelet=$(kubelet_binary); fi
-    next=$("$kubelet" --version </dev/null | cut -d . -f 1,2)
-    running=$(running_kubelet) || running=$("$(kubelet_binary)" --version </dev/null)
+    local component
+    if _kubelet_minor_changes staged_path || exchanged_paths | grep -q '\.crt$'; then
+        local_components
+        return
+    fi
     for component in $(local_components); do
-        if [ "$next" != "${running%.*}" ] || exchanged_paths | grep -q '\.crt$' || _manifest_changes "$component" ||
-            { [ "$component" = kube-apiserver ] && _manifest_changes etcd; }; then
+        if _manifest_changes "$component" || { [ "$component" = kube-apiserver ] && _manifest_changes etcd; }; then
             echo "$component"
         fi
     done
+}
+
+# _pods_to_recreate FUNCTION: print the value of `recreated`.
+_pods_to_recreate() {
+    if _kubelet_minor_changes "$1"; then echo all; else echo "$restarting"; fi
+}
+
+# _kubelet_minor_changes FUNCTION: staged_path or saved_path, which says where the exchange keeps the next kubelet.
+_kubelet_minor_changes() {
+    local kubelet running next
+    kubelet=$(exchanged_paths | grep '/kubelet$') && kubelet=$("$1" "$kubelet")
+    [ -e "$kubelet" ] || kubelet=$(kubelet_binary)
+    next=$("$kubelet" --version </dev/null | cut -d . -f 1,2)
+    running=$(running_kubelet) || running=$("$(kubelet_binary)" --version </dev/null)
+    [ "$next" != "${running%.*}" ]
 }
 
 # _manifest_changes COMPONENT: the exchange lists paths with their symbolic links resolved.
@@ -171,6 +188,8 @@ _stop_kubelet_and_components() {
 _stop_etcd_and_start_after() {
     local code
     case $restarting in *etcd*) stop_component etcd 8 ;; esac
+    # shellcheck disable=SC2086 # a list of words
+    other_containers $recreated | stop_containers
     "$@"
     code=$?
     _start_kubelet

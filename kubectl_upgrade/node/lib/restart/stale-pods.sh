@@ -1,24 +1,23 @@
 # Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
 # only at startup, and a single-file mount keeps showing the old file after a rename.
 
-include exchange-undo time-limits
+include exchange-undo other-containers time-limits
 
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 
-# Print `PID CONTAINER FILE` for each such file that a process of a static pod has mounted. The kubelet mounts the termination log
-# from pods/UID/containers/NAME, and only static pods have a uid without dashes.
+# Print `PID CONTAINER FILE` for each such file that a container of a static pod has mounted.
 _mounted_credentials() {
-    local files pid inodes
+    local files pid container inodes
     # shellcheck disable=SC2038 # xargs splits only at line ends
     files=$(find -H /etc/kubernetes/*.conf "$(certificates_directory)" -type f -exec readlink -f {} + 2>/dev/null |
         xargs -r -d '\n' stat -c '%d:%i %n')
     # shellcheck disable=SC2030 # `_` only takes the words that are not needed
-    grep -Els '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/' /proc/[0-9]*/mountinfo | while IFS=/ read -r _ _ pid _; do
+    static_pod_processes | while read -r pid _ container; do
         inodes=$(sed "s,^\([^ ]* \)\{4\}\([^ ]*\) .*,/proc/$pid/root\2,; s/\\\\040/ /g" "/proc/$pid/mountinfo" |
             timeout "$((10 * SLOWNESS))" xargs -r -d '\n' stat -L -c %d:%i)
         # The fourth field is the source's path within its file system. That is shorter than the node's path on a separate file
         # system, and longer with ostree or in a btrfs subvolume. It only identifies a file that was replaced earlier.
-        FILES=$files INODES=$inodes awk -v pid="$pid" '
+        FILES=$files INODES=$inodes awk -v pid="$pid" -v container="$container" '
             function ends_with(text, tail) { return substr(text, length(text) - length(tail) + 1) == tail }
             BEGIN {
                 for (i = split(ENVIRON["INODES"], line, "\n"); i; i--) mounted[line[i]]
@@ -28,7 +27,6 @@ _mounted_credentials() {
                     if (substr(line[i], 1, at - 1) in mounted) found[file[i]]
                 }
             }
-            $4 ~ /\/containers\/[^\/]+\/[^\/]+$/ { parts = split($4, part, "/"); container = part[parts - 1] }
             sub(/\/\/deleted$/, "", $4) { for (i in file) if (ends_with(file[i], $4) || ends_with($4, file[i])) found[file[i]] }
             END { for (one in found) print pid, container, one }
         ' "/proc/$pid/mountinfo"
@@ -37,13 +35,10 @@ _mounted_credentials() {
 
 # Call before files change. The records of an interrupted attempt are kept.
 record_mounted_credentials() {
-    local pid container file parent
+    local pid container file
     [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] || return 0
     _mounted_credentials | while read -r pid container file; do
-        # only a container's main process gets the signal
-        parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
-        [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] ||
-            echo "$pid $(process_start "$pid") $container $(sha256sum "$file")"
+        echo "$pid $(process_start "$pid") $container $(sha256sum "$file")"
     done >>"$mounted"
 }
 

@@ -1,0 +1,67 @@
+# Stop the containers of static pods that the next kubelet will recreate, other than the components themselves.
+#
+# A kubelet starts a static pod with a new UID at once, and stops the old copy only when it has heard from an API server. The two
+# would compete for ports and addresses, and the old copy of a KMS plugin deletes the socket of the new one when it exits.
+# The next kubelet needs no API server to start the new copies, including a local load balancer.
+
+include component-processes exchange-undo time-limits
+
+# Print `PID UID CONTAINER` for the main process of each container of a static pod. The kubelet mounts the termination log from
+# pods/UID/containers/NAME, and only static pods have a UID without dashes.
+static_pod_processes() {
+    local pid pod_and_container parent
+    grep -Eos '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/[^/ ]+/' /proc/[0-9]*/mountinfo |
+        sed -E 's,^/proc/([0-9]+)/.*/([0-9a-f]{32})/containers/([^/]+)/$,\1 \2 \3,' | sort -u | while read -r pid pod_and_container; do
+        parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
+        [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] || echo "$pid $pod_and_container"
+    done
+}
+
+# other_containers all|COMPONENT…: print `PID CONTAINER` for those of all static pods, or only for the sidecars of these components.
+# For the functions that it calls, `pod_logs` is the directory of pod logs.
+other_containers() {
+    local pod_logs pid uid container
+    pod_logs=$(find_pod_logs)
+    static_pod_processes | while read -r pid uid container; do
+        if _is_recreated "$uid" "$@" && ! _is_component "$uid" "$container"; then
+            echo "$pid $container"
+        fi
+    done
+}
+
+# Stop the containers that other_containers has printed to stdin. Call it while no kubelet runs, and as late as possible,
+# because the API server may need them. They get the 2 s that the kubelet would give them.
+stop_containers() (
+    while read -r pid container; do
+        info "stopping the static pod's container $container, so that it does not overlap with its new copy"
+        _stop_process "$pid" &
+    done
+    wait
+)
+
+# _is_recreated UID all|COMPONENT…: the pods of a nested cluster, such as kind, have no logs in this node's directory.
+_is_recreated() {
+    local uid="$1" component
+    shift
+    for component; do
+        case $component in
+            all) find -H "$pod_logs" -maxdepth 1 -name "*_$uid" 2>/dev/null | grep -q . ;;
+            *) is_pod_of "$component" "$uid" ;;
+        esac && return
+    done
+    return 1
+}
+
+# _is_component UID CONTAINER
+_is_component() {
+    local_components | grep -Fxq "$2" && is_pod_of "$2" "$1"
+}
+
+_stop_process() {
+    local started
+    started=$(process_start "$1")
+    kill -TERM "$1" 2>/dev/null || return 0
+    if ! await_exit "$1" "$started" "$((2 * SLOWNESS))"; then
+        kill -KILL "$1" 2>/dev/null
+    fi
+}
