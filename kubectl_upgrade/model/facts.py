@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Literal
+from typing import Any, Literal
 
 from kubectl_upgrade.model.apiserver import Admission, Apiserver, ApiUse, ConnectionHold, KubeletAnswer
 from kubectl_upgrade.model.certificates import Certificates, Identity
@@ -223,6 +223,7 @@ class HostFacts:
     updates: Maybe[Updates] = NOT_ASKED
     reboot: Maybe[Reboot] = NOT_ASKED
     containerd: Maybe[Containerd] = NOT_ASKED
+    static_pods: Maybe[tuple[dict[str, Any], ...]] = NOT_ASKED
     pod_test: Maybe[PodTest] = NOT_ASKED
     prepared_images: Maybe[tuple[str, ...]] = NOT_ASKED
     """those that are missing"""

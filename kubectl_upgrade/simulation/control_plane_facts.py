@@ -92,6 +92,16 @@ def components(_: ModelCluster, node: Node) -> list[str]:
     return [*health, *(f"static-pod {_json(pod)}" for pod in pods), "kubelet answers"]
 
 
+def static_pods(cluster: ModelCluster, _: Node, *names: str) -> list[str]:
+    """Simulates static-pods.sh. Only the control plane's components are modeled."""
+    nodes = [cluster.nodes[name] for name in names if name in cluster.nodes and cluster.nodes[name].kubelet.active]
+    return [
+        f"static-pod {node.name} kube-system {name}-{node.name} {_json(objects.mirror_pod(node, name)['status'])}"
+        for node in nodes
+        for name in node.static_pods
+    ]
+
+
 def endpoint(cluster: ModelCluster, node: Node) -> list[str]:
     """Simulates endpoint.sh: where the kubelet and the cluster's endpoint lead."""
     if not node.control_plane:

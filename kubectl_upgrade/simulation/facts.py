@@ -314,6 +314,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "deprecated-apis": control_plane_facts.deprecated_apis,
     "kubelet-access": _kubelet_access,
     "components": control_plane_facts.components,
+    "static-pods": control_plane_facts.static_pods,
     "kubelet": _kubelet,
     "endpoint": control_plane_facts.endpoint,
     "certificates": _certificates,

@@ -54,6 +54,7 @@ from kubectl_upgrade.workloads.replicas import (
     with_deployment,
 )
 from kubectl_upgrade.workloads.shared_list import SharedList
+from kubectl_upgrade.workloads.static_pods import StaticPodJudge
 from kubectl_upgrade.world import Json, Machine, World
 
 T = TypeVar("T")
@@ -86,6 +87,9 @@ class HealthReader:
     control_planes: Sequence[Machine]
     notify: Callable[[str], None]
     """prints a line, unless it was printed before"""
+    machines: Mapping[str, Machine] = field(default_factory=dict)
+    """the nodes that may be asked why they have no mirror pod, by name"""
+    static_pods: StaticPodJudge = field(init=False)
     pdbs: SharedList[Maybe[tuple[PdbMatcher, ...]]] = field(init=False)
     """all PodDisruptionBudgets"""
     readiness: Readiness | None = None
@@ -94,6 +98,7 @@ class HealthReader:
 
     def __post_init__(self) -> None:
         self.pdbs = SharedList(self.world.clock, lambda: read_pdbs(self.world.cluster), every_seconds=0)
+        self.static_pods = StaticPodJudge(self.world, self.control_planes, self.machines, self.notify)
 
     async def cluster(self, baseline: Baseline | None = None) -> Health:
         """The whole cluster. Owners are read where pods of the baseline are missing."""
@@ -112,8 +117,9 @@ class HealthReader:
         if pods is None and baseline is not None:
             unread |= {workload.kind for workload in baseline.served} - _WITHOUT_PODS
         of_nodes = chain.from_iterable(chain((one.instances for one in nodes), drivers or ()))
+        instances = chain(of_nodes, pods or (), slices or (), services or (), endpoint)
         health = Health(
-            instances=_grouped(chain(of_nodes, pods or (), slices or (), services or (), endpoint)),
+            instances=_grouped(instances if pods is None else await self.static_pods.corrected(instances)),
             node_uids=frozenset(one.uid for one in nodes),
             unread=frozenset(unread),
             cordoned=frozenset(one.name for one in nodes if one.cordoned_by == self.short_run_id),
@@ -149,10 +155,9 @@ class HealthReader:
         now = self.world.clock.now().timestamp()
         running = (replica(pod, now) for pod in pods or () if not has_finished(pod))
         lists = {CSI_DRIVER: drivers, DRA_DRIVER: slices, DAEMON_SET: pods, STATIC_POD: pods}
+        instances = chain(node_health(node).instances, *(drivers or ()), slices or (), filter(None, running))
         health = Health(
-            instances=_grouped(
-                chain(node_health(node).instances, *(drivers or ()), slices or (), filter(None, running))
-            ),
+            instances=_grouped(instances if pods is None else await self.static_pods.corrected(instances)),
             unread=frozenset(kind for kind, found in lists.items() if found is None),
         )
         if self.readiness:

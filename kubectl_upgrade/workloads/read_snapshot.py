@@ -117,7 +117,11 @@ class _Reader:
         once = {checksum(pod.replica.uid): pod for pod in pods if pod.runs_once and not pod.replica.terminating}
 
         static = [one.replica for one in serving if one.replica.workload.kind == STATIC_POD]
-        on_nodes = [one for one in (*own, *static, *await self._drivers()) if one.workload.kind != NODE]
+        if PODS not in self.unread:
+            for subject, names in before.present.items():
+                self.health.static_pods.expect(Workload(*subject), names)
+            own = await self.health.static_pods.corrected([*own, *static])
+        on_nodes = [one for one in (*own, *await self._drivers()) if one.workload.kind != NODE]
         return Snapshot(
             taken=self.now,
             states=self.states,

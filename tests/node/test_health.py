@@ -79,6 +79,8 @@ STATUS = (
     'I0101 00:00:00.0 8 status_manager.go:919] "Failed to update status for pod" '
     f'err="failed to patch status {"x" * 3000}: Internal error occurred: {ESCAPED}" pod="kube-system/kube-proxy-x7k2p"'
 )
+IMMUTABLE = 'Pod "kms-cp1" is invalid: status.qosClass: Invalid value: "BestEffort": field is immutable'
+QOS_CLASS = STATUS.replace(f"Internal error occurred: {ESCAPED}", IMMUTABLE.replace('"', r"\""))
 ROUTINE = (
     'E0101 00:00:00.0 8 reflector.go:200] pods "web" is forbidden: User "system:node:cp1" cannot get resource "pods"'
 )
@@ -86,7 +88,7 @@ ROUTINE = (
 
 def test_a_recent_rejection_of_the_kubelet_is_quoted_but_breaks_no_link(node):
     node.program("systemctl", SYSTEMCTL)
-    for line, age, quoted in ((TOKEN, 0, WEBHOOK), (STATUS, 5, WEBHOOK), (TOKEN, 200, "")):
+    for line, age, quoted in ((TOKEN, 0, WEBHOOK), (STATUS, 5, WEBHOOK), (QOS_CLASS, 5, IMMUTABLE), (TOKEN, 200, "")):
         logged = int(node.must("date +%s")) - age
         node.write("/journal", "".join(f"{logged}.000000 cp1 kubelet[8]: {one}\n" for one in (line, ROUTINE)))
         health = node.fact("health")

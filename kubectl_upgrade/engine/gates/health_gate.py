@@ -94,6 +94,8 @@ async def ensure_baseline(run: Run) -> Baseline:
             run.state(HealthGate).baseline_is_fresh = True
         count = sum(workload.runs_pods for workload in baseline.healthy)
         run.note(f"health baseline: {several(count, 'workload')} with Ready pods")
+    for workload, entry in baseline.served.items():
+        run.health.static_pods.expect(workload, entry.nodes)
     for name in sorted(run.ignored_workloads):
         if not any(is_ignored(workload.name, {name}) for workload in baseline.served):
             run.note(

@@ -18,15 +18,17 @@ from kubectl_upgrade.engine.gates.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods import pod_name
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import unread_custom_owner, unreplaced_job
-from kubectl_upgrade.workloads.health import Baseline, Health, Owner, Workload
+from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Owner, Workload
 from kubectl_upgrade.workloads.node_labels import lost_labels
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
 from kubectl_upgrade.workloads.regressions import Regression, lost_replicas, regressions, why_not_ready
@@ -41,6 +43,7 @@ _WAITS = 3
 _RECREATE_SECONDS = 60
 # the Job controller's longest back-off before it replaces a pod
 _JOB_BACK_OFF_SECONDS = 600
+_API_SERVER = Workload(STATIC_POD, "kube-system/kube-apiserver")
 
 
 @dataclass(slots=True)
@@ -87,6 +90,8 @@ class _NodeComparison:
             found += [*record.scheduling_regressions(state), *labels, *killed]
             self.has_recovered = not any(one.is_ours for one in found)
             found += await lost_kubelet_access(run, self.name, record.reached_kubelets)
+            if all(regression.workload != _API_SERVER for regression in found):
+                found += await self._unready_api_server()
         moved = [
             workload
             for workload, count in record.local.items()
@@ -97,6 +102,17 @@ class _NodeComparison:
             one for one in sorted(record.owners_of_removed_pods(state)) if awaited is None or (one, "") in awaited
         ]
         return await self._without_excused(found + await self._moved(moved) + await self._not_restarted(removed))
+
+    async def _unready_api_server(self) -> list[Regression]:
+        """Its pod shows that only much later, and it may depend on another static pod, such as a KMS plugin."""
+        if _API_SERVER not in self.record.baseline.served or self.name not in self.run.machines:
+            return []
+        host = (await probe_hosts(self.run.world.nodes, [self.run.machines[self.name]], ("apiserver",)))[self.name]
+        apiserver = host if isinstance(host, Unknown) else host.apiserver
+        if isinstance(apiserver, Unknown) or apiserver.ready:
+            return []
+        state = f"is not Ready on {self.name}"
+        return [Regression(workload=_API_SERVER, node=self.name, state=state, reason=visible(apiserver.said))]
 
     async def _without_excused(self, found: Iterable[Regression]) -> list[Regression]:
         """Leave out what has an excuse. The last comparison of the cluster names that, if it covers the workload."""

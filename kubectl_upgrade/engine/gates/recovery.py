@@ -86,7 +86,7 @@ class Recovery:
         self._awaited = frozenset(one.key for one in self.found)
         if not self._awaited:
             return
-        condition = self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS)
+        condition = run.control_plane_watch.during(self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS))
         # counted in rounds, so the time for which this machine sleeps does not count
         limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, renews_cap=True)
         limit.count(0, self._missing())

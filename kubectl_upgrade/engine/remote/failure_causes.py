@@ -1,7 +1,8 @@
 """Adds the cause to the error of a failed wait or action, and saves diagnostics from the node that is at fault.
 
-The cause is the last Warning or crash of each awaited pod, and the first broken link of each awaited node. A wait only
-says what it has awaited, with `awaiting`. Nothing is asked here unless its error reaches the operator.
+The cause is a broken control plane component, the last Warning or crash of each awaited pod, and the first broken link
+of each awaited node. A wait only says what it has awaited, with `awaiting`. Nothing is asked here unless its error
+reaches the operator.
 
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """
@@ -9,14 +10,15 @@ For an action, its own node is examined, unless it has reported the health of a 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Container, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from itertools import chain
 
-from kubectl_upgrade.causes import first_cause, rejected_request
+from kubectl_upgrade.causes import Cause, first_cause, rejected_request
 from kubectl_upgrade.causes.crashes import Crash, find_crash, last_error_of
 from kubectl_upgrade.causes.last_warning import last_warnings, selected_pods
+from kubectl_upgrade.engine.run_state.control_plane_watch import broken_control_planes, nodes_in_progress
 from kubectl_upgrade.engine.run_state.events import Note, Watch
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
@@ -46,13 +48,13 @@ class FailureCauses:
     watch: Watch
     machines: Mapping[str, Machine]
     """the nodes that may be asked, by name"""
+    control_planes: Sequence[Machine] = ()
+    """examined first after any wait"""
 
     @staticmethod
     def of(run: Run) -> FailureCauses:
         """For the nodes of a run's plan."""
-        machines = {node.name: Machine(node.name, node.address) for pool in run.plan.pools for node in pool.nodes}
-        machines |= {node.name: Machine(node.name, node.address) for node in run.plan.control_planes}
-        return FailureCauses(run.world, run.history, run.watch, machines)
+        return FailureCauses(run.world, run.history, run.watch, run.machines, run.health.control_planes)
 
     async def explain(self, error: StepError, step: StepId | None = None, own: Machine | None = None) -> None:
         """`own` is the node of the failed `step`. Its diagnostics are saved unless the fault is elsewhere."""
@@ -62,18 +64,29 @@ class FailureCauses:
         elif awaited is not None:
             if awaited.is_empty and own:
                 awaited = Awaited(nodes=(own.name,))
+            busy = nodes_in_progress(self.history, step)
+            unhealthy = await self._explain_control_planes(error, busy)
             pods = await self._explain_pods(error, awaited)
             crashed = await self._explain_crashes(error, pods[:_MOST_PODS])
             names = dict.fromkeys((*awaited.nodes, *(pod.node for pod in pods)))
-            # a step in progress may have stopped the node's components on purpose
-            busy = {StepId.parse(other).target for other in self.history.steps_open if other != str(step)}
-            nodes = [self.machines[name] for name in names if name in self.machines and name not in busy]
-            broken = await self._explain_nodes(error, nodes[:_MOST_NODES])
+            left_out = busy | {node.name for node in unhealthy}
+            nodes = [self.machines[name] for name in names if name in self.machines and name not in left_out]
+            broken = unhealthy + await self._explain_nodes(error, nodes[:_MOST_NODES])
             _advise(error, broken, crashed)
             at_fault = broken or [node for node in nodes if any(pod.node == node.name for pod in pods)][:1]
         for node in at_fault[:_MOST_DIAGNOSTICS] or ([own] if own else []):
             file = step.file if step and node == own else f"diagnostics_{node.name}.txt"
             await self._save_diagnostics(error, node, file)
+
+    async def _explain_control_planes(self, error: StepError, busy: Container[str]) -> list[Machine]:
+        """Returns the control plane nodes on which a component does not work."""
+        causes: dict[str, Cause] = {}
+        async with self._attempt("examine the control plane", _NODE_SECONDS):
+            idle = (node for node in self.control_planes if node.name not in busy)
+            causes = await broken_control_planes(self.world, idle)
+        for name, cause in causes.items():
+            error.add_note(_cause_note(name, cause))
+        return [self.machines[name] for name in causes]
 
     async def _explain_pods(self, error: StepError, awaited: Awaited) -> list[AwaitedPod]:
         """Returns the awaited pods. Those with the same Warning share a line."""
@@ -124,7 +137,7 @@ class FailureCauses:
                     return [f"{node.name} could not be examined: {visible(health.reason)}"]
                 if cause := first_cause(node.name, health):
                     broken.add(node)
-                    notes.append(f"cause on {node.name}: {cause.message}\n  to fix it: {cause.fix}")
+                    notes.append(_cause_note(node.name, cause))
                 if rejected := rejected_request(node.name, health):
                     notes.append(rejected)
             return notes
@@ -156,6 +169,10 @@ class FailureCauses:
             self.watch(Note(f"could not {what}: {failure.message}"))
         except Exception as failure:  # noqa: BLE001 - even a bug must not replace the first error
             self.watch(Note(f"could not {what}: {failure!r}"))
+
+
+def _cause_note(node: str, cause: Cause) -> str:
+    return f"cause on {node}: {cause.message}\n  to fix it: {cause.fix}"
 
 
 def _advise(error: StepError, broken: Sequence[Machine], crashes: Sequence[Crash]) -> None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from functools import partial
 from typing import Any, TypeVar, cast
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
+from kubectl_upgrade.engine.run_state.control_plane_watch import ControlPlaneWatch
 from kubectl_upgrade.engine.run_state.events import Estimate, Note, StepSays, StepWaits, Watch
 from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.history import History
@@ -22,11 +22,11 @@ from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.steps.base import Act, StepContext
+from kubectl_upgrade.steps.base import Act, Condition, StepContext
 from kubectl_upgrade.steps.targets import Target, machine
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
-from kubectl_upgrade.world import Fence, Journal, World
+from kubectl_upgrade.world import Fence, Journal, Machine, World
 from kubectl_upgrade.world.backup_directory import BackupDirectory
 
 T = TypeVar("T")
@@ -139,7 +139,10 @@ class Run:
     """systemd units whose failure this apply has reported"""
     clocks_ahead: Mapping[str, float] = field(default_factory=dict)
     """as in Examined"""
+    machines: Mapping[str, Machine] = field(init=False)
+    """the plan's nodes by name"""
     health: HealthReader = field(init=False)
+    control_plane_watch: ControlPlaneWatch = field(init=False)
     replicas: LastReplicas = field(init=False)
     node_list: SharedNodeList = field(init=False)
     pool_of: Mapping[str, str] = field(init=False)
@@ -147,10 +150,17 @@ class Run:
     _states: dict[type, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        machines = [machine(node) for node in self.plan.control_planes]
+        control_planes = [machine(node) for node in self.plan.control_planes]
+        workers = [Machine(node.name, node.address) for pool in self.plan.pools for node in pool.nodes]
+        self.machines = {node.name: node for node in (*workers, *control_planes)}
         self.health = HealthReader(
-            world=self.world, short_run_id=self.short_id, control_planes=machines, notify=self.notify_once
+            world=self.world,
+            short_run_id=self.short_id,
+            control_planes=control_planes,
+            notify=self.notify_once,
+            machines=self.machines,
         )
+        self.control_plane_watch = ControlPlaneWatch(self.world, self.history, control_planes, self.note)
         self.replicas = LastReplicas(self.health)
         self.node_list = SharedNodeList(self.world)
         self.pool_of = {node.uid: pool.name for pool in self.plan.pools for node in pool.nodes}
@@ -171,7 +181,7 @@ class Run:
 
     async def api(self, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
         """Make an idempotent API call, and retry it while the API server is unavailable."""
-        return await retry_api(self.world.clock, call, limit_seconds)
+        return await retry_api(self.world.clock, self.control_plane_watch.during(call), limit_seconds)
 
     def state(self, kind: type[T]) -> T:
         """What a feature remembers during this apply: the only instance of its class, created on first use."""
@@ -205,6 +215,20 @@ def step_context(
 ) -> StepContext:
     """The context of one step on one target. `act` runs the step's action; `record` adds lines to the report."""
     plan = run.plan
+
+    async def wait(
+        what: str, limit_seconds: int, condition: Condition, *, every_seconds: float = 1.0, conclusive: bool = False
+    ) -> None:
+        await until(
+            run.world.clock,
+            what,
+            limit_seconds,
+            run.control_plane_watch.during(condition, step_id),
+            every_seconds=every_seconds,
+            conclusive=conclusive,
+            on_failure=lambda missing: run.watch(StepWaits(step_id, missing)),
+        )
+
     return StepContext(
         configuration=plan.cluster_configuration,
         control_planes=plan.control_planes,
@@ -216,7 +240,7 @@ def step_context(
         cluster=run.cluster,
         clock=run.world.clock,
         act=act or _no_action,
-        until=partial(until, run.world.clock, on_failure=lambda missing: run.watch(StepWaits(step_id, missing))),
+        until=wait,
         replicas=run.replicas,
         surge=plan.surge,
         follows_other_node=lambda: target.name in run.out_of_service[1:],

@@ -62,6 +62,7 @@ FACTS: Mapping[str, Fact] = {
     "deprecated-apis": Fact(control_plane.deprecated_apis, on="control-planes", on_demand=False),
     "kubelet-access": Fact(control_plane.kubelet_access, on="control-planes", on_demand=True),
     "components": Fact(control_plane.components, on="all", on_demand=True),
+    "static-pods": Fact(control_plane.static_pods, on="control-planes", on_demand=True),
     "kubelet": Fact(kubelet.kubelet, on="all", on_demand=False, recorded=True),
     "endpoint": Fact(kubelet.endpoint, on="control-planes", on_demand=False, recorded=True),
     "certificates": Fact(certificates.certificates, on="all", on_demand=False),

@@ -7,7 +7,7 @@ import re
 from http import HTTPStatus
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.facts.pods import static_pod
+from kubectl_upgrade.facts.pods import MIRROR, static_pod
 from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, ConnectionHold, DeprecatedApi, KubeletAnswer
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod
@@ -174,6 +174,18 @@ def components(lines: Lines) -> Components:
         health={name: said[name] or "no answer" for name in CONTROL_PLANE_COMPONENTS[1:]},
         pods=pods if kubelet == "answers" else Unknown(f"the kubelet did not report its pods: {kubelet}"),
     )
+
+
+@parser
+def static_pods(lines: Lines) -> tuple[Json, ...]:
+    """The static pods that kubelets report, in the form of mirror pods."""
+    pods = []
+    for line in lines.all("static-pod"):
+        node, namespace, name, text = line.split(" ", 3)
+        status, _ = json.JSONDecoder().raw_decode(text)
+        metadata = {"namespace": namespace, "name": name, "uid": name, "annotations": {MIRROR: ""}}
+        pods.append({"metadata": metadata, "spec": {"nodeName": node}, "status": status})
+    return tuple(pods)
 
 
 def _pod(line: str) -> StaticPod:

@@ -144,7 +144,7 @@ test_sandboxes() {
 print_rejection() {
     awk -v since=$((now - 135)) '
         $1 + 0 < since || /cannot [a-z]+ resource|no relationship found|is being terminated/ { next }
-        match($0, /failed calling webhook |admission webhook |[a-z.0-9]+ [^ ]+ is forbidden: |etcdserver: mvcc: /) {
+        match($0, /failed calling webhook |admission webhook |[a-z.0-9]+ [^ ]+ is forbidden: |Pod [^ ]+ is invalid: |etcdserver: mvcc: /) {
             response = substr($0, RSTART)
             if (index($0, " err=\"") && match(response, /[^\\]"/)) response = substr(response, 1, RSTART)
             last = $1 " " substr(response, 1, 1200)

@@ -15,10 +15,13 @@ kubelet_pods() {
         "https://$(local_host "$(kubelet_setting address address)"):${port:-10250}/pods" 2>&1 </dev/null
 }
 
-# Filter that list for the control plane's static pods, one line of JSON each. Only static pods have a uid without dashes. Labels
-# and annotations cannot imitate one, because quotes inside a string are escaped.
+# Filter that list for static pods, one line of JSON each. Only static pods have a uid without dashes. Labels and annotations cannot
+# imitate one, because quotes inside a string are escaped.
+all_static_pods_of() {
+    sed 's/{"metadata":{"name":/\n&/g' | grep -E '^[{]"metadata":[{]"name":"[a-z0-9.-]+","namespace":"[a-z0-9-]+","uid":"[0-9a-f]{32}",'
+}
+
+# The same for those of the control plane.
 static_pods_of() {
-    sed 's/{"metadata":{"name":/\n&/g' |
-        grep '^{"metadata":{"name":"[a-z0-9.-]\{1,\}","namespace":"kube-system","uid":"[0-9a-f]\{32\}",' |
-        grep '"tier":"control-plane"'
+    all_static_pods_of | grep '^[^,]*,"namespace":"kube-system",.*"tier":"control-plane"'
 }

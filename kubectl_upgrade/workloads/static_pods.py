@@ -1,0 +1,86 @@
+"""Judges a static pod by its kubelet where its mirror pod is missing, or has never received a status.
+
+Admission applies to mirror pods, but does not keep a static pod from running. Pod Security can refuse one, and a
+LimitRange can change its QoS class, after which the API server rejects every update of its status.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from math import inf
+
+from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.workloads.health import NODE, STATIC_POD, Replica, Workload
+from kubectl_upgrade.workloads.replicas import replica
+from kubectl_upgrade.world import Machine, World
+
+# the output of a fact is limited
+_NODES_PER_REQUEST = 10
+# between two searches for the refusal in a kubelet's log
+_SEARCH_AGAIN_SECONDS = 30
+
+
+@dataclass(slots=True)
+class StaticPodJudge:
+    """Remembers which static pods each node should have."""
+
+    world: World
+    control_planes: Sequence[Machine]
+    machines: Mapping[str, Machine]
+    notify: Callable[[str], None]
+    _expected: defaultdict[str, set[Workload]] = field(default_factory=lambda: defaultdict(set))
+    _search_at: dict[str, float] = field(default_factory=dict)
+
+    def expect(self, workload: Workload, nodes: Iterable[str]) -> None:
+        """Note that the workload has run on these nodes. Other kinds than static pods are ignored."""
+        if workload.kind == STATIC_POD:
+            for node in nodes:
+                self._expected[node].add(workload)
+
+    async def corrected(self, instances: Iterable[Replica]) -> list[Replica]:
+        """The instances of some Nodes and their pods, with the static pods that only their kubelets know as Ready."""
+        instances = list(instances)
+        mirrors = [instance for instance in instances if instance.workload.kind == STATIC_POD]
+        for mirror in mirrors:
+            self.expect(mirror.workload, [mirror.node])
+        reliable = {(pod.workload, pod.node) for pod in mirrors if pod.reason != "Pending" and not pod.terminating}
+        ready_nodes = [instance.node for instance in instances if instance.workload.kind == NODE and instance.ready]
+        doubted = {(workload, node) for node in ready_nodes for workload in self._expected.get(node, ())} - reliable
+        if not doubted or not self.control_planes:
+            return instances
+
+        reported = await self._ask_kubelets({node for _, node in doubted})
+        ready = {(pod.workload, pod.node): pod for pod in reported if pod.ready and (pod.workload, pod.node) in doubted}
+        for workload, node in ready:
+            await self._name_refusal(workload, node)
+        kept = [instance for instance in instances if (instance.workload, instance.node) not in ready]
+        return [*kept, *ready.values()]
+
+    async def _ask_kubelets(self, nodes: Collection[str]) -> list[Replica]:
+        asked = next((machine for machine in self.control_planes if machine.name in nodes), self.control_planes[0])
+        names, now, pods = sorted(nodes), self.world.clock.now().timestamp(), []
+        for first in range(0, len(names), _NODES_PER_REQUEST):
+            fact = " ".join(("static-pods", *names[first : first + _NODES_PER_REQUEST]))
+            host = (await probe_hosts(self.world.nodes, [asked], [fact]))[asked.name]
+            if isinstance(host, HostFacts) and not isinstance(host.static_pods, Unknown):
+                pods += [replica(pod, now) for pod in host.static_pods]
+        return [pod for pod in pods if pod is not None]
+
+    async def _name_refusal(self, workload: Workload, node: str) -> None:
+        """Say once for each node why the API server does not show the pod. A mirror pod may also just be late."""
+        now = self.world.clock.monotonic()
+        if node not in self.machines or now < self._search_at.get(node, -inf):
+            return
+        self._search_at[node] = now + _SEARCH_AGAIN_SECONDS
+        host = (await probe_hosts(self.world.nodes, [self.machines[node]], ("health",)))[node]
+        if isinstance(host, Unknown) or isinstance(host.health, Unknown) or host.health.rejection is None:
+            return
+        refusal = visible(host.health.rejection.text.replace('\\"', '"'))
+        if f'-{node}"' in refusal:  # the name of a mirror pod
+            self._search_at[node] = inf
+            self.notify(f"{workload} is Ready on {node}, although the API server refuses its mirror pod: {refusal}")
