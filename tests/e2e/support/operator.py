@@ -40,6 +40,8 @@ class Operator:
     """the user who logs in to nodes with an installed bundle; if empty, the lab's user `ops`"""
     traces: Path | None = None
     """the file in which actions are recorded, if any"""
+    kubeconfig: Path | None = None
+    """in place of the lab's"""
 
     def start(self, *words: str) -> subprocess.Popen[str]:
         """Start the program, with pipes for stdout and stderr."""
@@ -95,7 +97,7 @@ class Operator:
             return ()
         impersonated = ("--as", self.user) if self.user else ()
         login = ("--ssh-user", self.login, "--ssh-bundle", "installed") if self.login else ()
-        lab = ("--kubeconfig", str(self.lab.kubeconfig), "--ssh-config", str(self.lab.ssh_config))
+        lab = ("--kubeconfig", str(self.kubeconfig or self.lab.kubeconfig), "--ssh-config", str(self.lab.ssh_config))
         mirror = ("--binaries-url", binaries.MIRROR) if self.lab.spec.packages == "binary" else ()
         return (*lab, *impersonated, *login, *mirror)
 
