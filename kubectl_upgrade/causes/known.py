@@ -196,7 +196,7 @@ def _memory(evidence: Evidence) -> Explanation | None:
 
 def _blocked(evidence: Evidence) -> Explanation | None:
     if "the mount " in evidence.failure.blocked:
-        fix = "bring the server of that mount back, or detach the mount with `umount --force --lazy`"
+        fix = "bring the server of that mount back, or detach it with `umount --force --lazy`, losing unwritten data"
         return Explanation("", f"{fix}; then run `systemctl restart {evidence.unit}`")
     if evidence.failure.blocked:
         return Explanation("", "look for disk errors and blocked tasks in `journalctl -k` on the node")

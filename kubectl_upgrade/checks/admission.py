@@ -90,10 +90,9 @@ def _fix(same: Sequence[DryRun]) -> str:
     if one.by.startswith("webhook"):
         namespaced = all(dry_run.namespaced for dry_run in same)
         exclude = "exclude kube-system in its namespaceSelector" if namespaced else "exclude this request in its rules"
-        remedy = (
-            "fix its service, or set its failurePolicy to Ignore" if one.outcome == "broken" else "correct its rules"
-        )
-        return f"{exclude}, or {remedy}"
+        if one.outcome == "broken":
+            return f"fix its service, or {exclude}; failurePolicy Ignore would admit all requests unchecked meanwhile"
+        return f"{exclude}, or correct its rules"
     if one.by.startswith("quota"):
         return "raise the quota in kube-system until the upgrade is done: kubectl -n kube-system edit resourcequota"
     return "change the policy, or exclude kube-system from it"

@@ -179,7 +179,7 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(
             Level.WARN if context.drains and not context.keeps_unmanaged else Level.BLOCKER,
             f"no controller would recreate {some_of(lost)}: a rollout deletes such pods with their Machines",
-            fix="delete or move them, or waive this to accept their loss",
+            fix="move them or give them a controller; or waive this to accept their loss",
         )
     alone = [pod for pod in alone if pod.node not in context.replaced and not (pod.finishes and context.waits_for_work)]
     if not alone:
@@ -191,7 +191,7 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(Level.WARN, f"{gone}, and the plan deletes them (unmanagedPods: delete) on {some_of(nodes)}")
         return
     message = f"{gone}: the drain of {some_of(nodes)} stops there"
-    fix = "delete or move them; or waive this, and the plan deletes them (unmanagedPods: delete)"
+    fix = "move them or give them a controller; or waive this, and the plan deletes them (unmanagedPods: delete)"
     yield Finding(Level.BLOCKER, message, fix=fix)
 
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from shlex import quote
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
 from kubectl_upgrade.model.certificates import Identity
 from kubectl_upgrade.model.endpoint import host_and_port, may_be_a_node
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.logins import FailedLogin, login_problems
+from kubectl_upgrade.model.lost_nodes import DELETE_NODE
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
@@ -21,6 +23,7 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
     If a login fails halfway through an upgrade, the cluster is left with mixed versions.
     """
+    addresses = {node.name: node.internal_ip for node in facts.nodes}
     for problem in login_problems(facts.hosts):
         for name in problem.nodes:
             yield Finding(Level.BLOCKER, f"could not log in: {problem.message}", name, problem.fix)
@@ -29,13 +32,12 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         if answer == NOT_ASKED:
             continue  # only the run's record was read from this node
         if not isinstance(answer, Host | FailedLogin):
-            yield Finding(
-                Level.BLOCKER,
-                f"not reachable over ssh: {answer.reason}",
-                node=name,
-                fix="make sure that the machine is running and that `ssh ADDRESS true` works, where ADDRESS is the "
-                "INTERNAL-IP in `kubectl get nodes -o wide`",
+            fix = (
+                f"make sure that the machine is running and that `ssh {quote(addresses.get(name) or name)} true` works"
             )
+            if any(worker.name == name for worker in facts.workers):
+                fix += f", or plan without it: --exclude {name}"
+            yield Finding(Level.BLOCKER, f"not reachable over ssh: {answer.reason}", name, fix)
     for node in facts.control_planes:
         if node.name not in facts.hosts:
             yield Finding(Level.BLOCKER, "was not probed over ssh", node=node.name, fix="give the Node an InternalIP")
@@ -101,7 +103,7 @@ def _duplicate_address_fix(*nodes: NodeObject) -> str:
     """How to fix two Nodes with the same address."""
     gone = [node.name for node in nodes if not node.ready]
     if gone:
-        return f"delete the Node whose machine no longer exists (not Ready: {', '.join(gone)})"
+        return f"find out which machine has that address (not Ready: {', '.join(gone)}); {DELETE_NODE}"
     return f"both are Ready, so one reports an address that is not its own, such as a virtual IP: {_NODE_IP}"
 
 

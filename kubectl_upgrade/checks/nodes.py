@@ -9,7 +9,8 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, ans
 from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet
 from kubectl_upgrade.model.health import Health
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.lost_nodes import DELETE_NODE
+from kubectl_upgrade.model.names import CORDON_ANNOTATION, PLAN_REPAIR
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import several, some_of
@@ -35,13 +36,17 @@ def nodes_ready(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.BLOCKER, f"is not Ready: {cause.message}", node.name, cause.fix + without)
         else:
             without = "" if node.control_plane else f", or plan without it: --exclude {node.name}"
-            yield Finding(
-                Level.BLOCKER,
-                "is not Ready",
-                node=node.name,
-                fix=f"check `kubectl describe node {node.name}` and repair the node, or delete the Node if its "
-                f"machine no longer exists{without}",
-            )
+            fix = f"check `kubectl describe node {node.name}` and repair the node{without}"
+            yield Finding(Level.BLOCKER, "is not Ready", node.name, fix + _last_resort(facts, node))
+
+
+def _last_resort(facts: Facts, node: NodeObject) -> str:
+    """The end of the fix for a Node that is not Ready. A machine that answers is not gone."""
+    if isinstance(facts.hosts.get(node.name), HostFacts):
+        return ""
+    if node.control_plane:  # deleting the Node would leave its etcd member behind
+        return f"; if its machine is gone for good, `{PLAN_REPAIR}` says how to remove it"
+    return f"; {DELETE_NODE}"
 
 
 # kubeadm's unit restarts a kubelet after 10 s, and a kubelet that fails does so within seconds
@@ -220,9 +225,6 @@ def virtual_nodes(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         )
 
 
-_FIX_NOT_READY = "delete the Node if its machine no longer exists; otherwise repair it and plan again with --to {}"
-
-
 @Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes",), mandatory=True, all_nodes=True)
 def left_out_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Workers that are excluded from the plan stay within the version skew policy.
@@ -241,12 +243,12 @@ def left_out_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.BLOCKER, problem, node=node.name, fix=f"include {node.name} in the plan")
         elif not node.ready:
             too_old = f"; it could not rejoin the cluster: {problem}" if problem else ""
-            fix = _FIX_NOT_READY.format(context.target)
+            fix = f"repair it and plan again with --to {context.target}{_last_resort(facts, node)}"
             yield Finding(Level.WARN, f"is not Ready and is excluded from the plan{too_old}", node.name, fix)
     if left:
         names = some_of([f"{node.name} ({node.kubelet})" for node in left])
         message = f"the plan excludes {several(len(left), 'worker')}: {names}"
-        yield Finding(Level.INFO, message, fix=f"to upgrade them later: {plan_command(context.target)}")
+        yield Finding(Level.INFO, message, fix=f"to upgrade them later, include them in {plan_command(context.target)}")
 
 
 def _newer(left_out: Sequence[NodeObject], target: Version) -> Iterator[Finding]:
@@ -258,5 +260,5 @@ def _newer(left_out: Sequence[NodeObject], target: Version) -> Iterator[Finding]
         if node.ready:
             yield Finding(Level.BLOCKER, message, node.name, fix=f"plan the rollback again and include {node.name}")
         else:
-            fix = f"delete the Node, or install kubelet {target} on the machine before it rejoins the cluster"
+            fix = f"install kubelet {target} on the machine before it rejoins the cluster; {DELETE_NODE}"
             yield Finding(Level.WARN, f"is not Ready; {message}", node.name, fix)

@@ -46,7 +46,7 @@ def no_upgrade_in_process(facts: Facts, context: CheckContext) -> Iterator[Findi
             else:
                 fix = (
                     "wait for that upgrade to finish; if it is no longer running, run `kubectl label node "
-                    f"{node.name} {label}-` or plan with --force"
+                    f"{node.name} {label}-` or plan with --force. Two upgrades at once can cost etcd its quorum"
                 )
             yield Finding(Level.BLOCKER, _MARKED.format(owner=owner, label=label), node=node.name, fix=fix)
     yield from _fenced(facts, context.short_run_id)

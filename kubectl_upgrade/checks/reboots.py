@@ -65,7 +65,7 @@ def _problems(
         yield Level.BLOCKER, message, "add it to /etc/fstab, or write a mount unit for it"
     if reboot.relabels:
         message = "SELinux will relabel all files at the next boot (/.autorelabel), which can take hours"
-        yield Level.BLOCKER, message, "reboot that node separately before the upgrade, or delete the file"
+        yield Level.BLOCKER, message, "reboot that node separately first; deleting the file leaves wrong labels"
     if context.updates and reboot.boot_mib < reboot.kernel_mib:
         message = f"/boot has {reboot.boot_mib} MiB free, but another kernel needs {reboot.kernel_mib} MiB"
         yield (

@@ -94,7 +94,8 @@ def _unreadable(stored: set[str], between: Iterable[Rules]) -> Iterator[Finding]
             for resource in (f"{name}.{group}" for name in api.stored):
                 if resource in stored:
                     message = f"there are {resource}, stored as {api.group_version}: v{rules.minor} cannot read them"
-                    fix = f"delete them before the upgrade: kubectl delete {resource} --all -A; {api.source}"
+                    fix = f"save them with `kubectl get {resource} -A -o yaml`, and delete them once nothing uses them"
+                    fix += f": `kubectl delete {resource} --all -A`; {api.source}"
                     yield Finding(Level.WARN, message, fix=fix)
 
 

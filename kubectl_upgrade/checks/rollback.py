@@ -61,7 +61,8 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
             Level.BLOCKER,
             f"kube-proxy was installed by the upgrade, so it would stay at {facts.kube_proxy}, which is newer than "
             "the API servers",
-            fix="remove it: kubectl -n kube-system delete ds/kube-proxy cm/kube-proxy",
+            fix="make sure that the CNI plugin replaces it, because Services stop working otherwise; then remove it: "
+            "kubectl -n kube-system delete ds/kube-proxy cm/kube-proxy",
         )
     for name in (name for name in today if name not in unmanaged):
         now = today[name]

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.errors import UpgradeError
 
 if TYPE_CHECKING:
@@ -21,15 +20,11 @@ _ADVICE = re.compile(r"\bnew plan\b|(?<!its )\bplan`? (again|without)\b")
 
 def with_plan_command(plan: Plan, error: UpgradeError) -> str:
     """The error's fix, followed by how to create the new plan if the error asks for one."""
-    text = f"{error} {error.fix}"
-    if not _ADVICE.search(text) or (plan.is_rollback and "upgrade-cp rollback" in text):
+    from kubectl_upgrade.planner.plan_again import plan_again
+
+    if not _ADVICE.search(f"{error} {error.fix}"):
         return error.fix
-    advice = "for a new plan, repeat the flags in this plan's header"
-    if plan.is_rollback:
-        advice += ": kubectl upgrade-cp rollback -o new.yaml"
-    elif not plan.is_maintenance:
-        advice += f", and keep the version: {plan_command(plan.cluster.to)}"
-    return f"{error.fix}\n      {advice}".lstrip()
+    return f"{error.fix}\n      for a new plan, start from this one's choices: {plan_again(plan)}".lstrip()
 
 
 @contextmanager

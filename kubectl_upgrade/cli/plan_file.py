@@ -58,7 +58,7 @@ def name_of(path: Path) -> str:
     return "stdin" if path == STDIN else str(path)
 
 
-def plan_bytes(path: Path) -> bytes:
+def plan_bytes(path: Path, *, may_be_policy: bool = False) -> bytes:
     """The file's content. Raises UsageError if it cannot be read, PlanError if it is empty or too large."""
     from kubectl_upgrade.documents.limits import TooLargeError, read_limited
 
@@ -81,6 +81,8 @@ def plan_bytes(path: Path) -> bytes:
             f"the plan {path} cannot be read: {error.strerror}",
             fix="check the file's name; `kubectl upgrade-cp plan -o p.yaml` writes a plan",
         ) from error
+    if not data.strip() and may_be_policy:
+        raise PlanError(f"{name_of(path)} is empty, so it is neither a plan nor a policy", fix="check what writes it")
     if not data.strip():
         raise PlanError(
             f"{name_of(path)} is empty: did `plan` fail?",

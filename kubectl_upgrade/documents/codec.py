@@ -253,7 +253,7 @@ def fields_of(cls: type) -> tuple[Field, ...]:
     """Fields in the order of the class. Those with one possible value (apiVersion, kind) are always written."""
     hints = get_type_hints(cls, include_extras=True)
     fields = []
-    for field in dataclasses.fields(cls):
+    for field in (field for field in dataclasses.fields(cls) if "comment" not in field.metadata):
         default = field.default if field.default_factory is MISSING else field.default_factory()
         hint = _without_none(hints[field.name])
         required = default is MISSING or _is_constant(hint)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import takewhile
 from typing import Any, TypeAlias
 from unicodedata import category
 
@@ -49,6 +50,8 @@ class Document:
     positions: dict[Where, Position]
     keys: dict[Where, Position] = field(default_factory=dict)
     """positions of the keys whose values begin on a later line"""
+    header: str = ""
+    """the comments at the top"""
 
     def position(self, where: Where) -> Position:
         """Position of a value. If the file has no such value, position of the innermost one around it."""
@@ -78,7 +81,8 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
     text = _text(data, own=own)
     composer = _Composer(text, anchors, decimals_as_text=own)
     try:
-        return composer.document(may_be_empty=own)
+        header = "\n".join(takewhile(lambda line: line.startswith("#"), text.splitlines()))
+        return replace(composer.document(may_be_empty=own), header=header)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         position = (mark.line + 1, mark.column + 1) if mark else (1, 1)

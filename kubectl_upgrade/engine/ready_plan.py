@@ -114,7 +114,7 @@ async def _check_taken_over_run(world: World, plan: Plan, wanted: str, campaign:
         # its records are gone with its fences: resuming it would repeat every step
         raise PlanError(
             f"run {found.run[:8]} has already ended: its lock is gone, and only some nodes still have its fence",
-            fix=f"clean up with `abort --run {found.run[:8]} PLAN`, then create a new plan",
+            fix=f"clean up with `kubectl upgrade-cp abort --run {found.run[:8]} PLAN`, then create a new plan",
         )
     ending = found.holder.ending if found.holder is not None else ""
     if found.offline or ending:

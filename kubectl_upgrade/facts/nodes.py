@@ -79,7 +79,8 @@ def _reported(raw: Json) -> NodeObject:
         return node_object(raw)
     except (KeyError, ValueError) as error:
         raise PreflightError(
-            f"reading the Nodes: a Node has no valid kubelet version: {error}", "delete the Node that has no kubelet"
+            f"reading the Nodes: {raw['metadata']['name']} has no valid kubelet version: {error}",
+            "start its kubelet; delete the Node only if no machine belongs to it",
         ) from error
 
 

@@ -105,6 +105,8 @@ class Plan:
     machine_deployments: tuple[MachineDeployment, ...] = ()
     """in upgrade order; their nodes are in no pool, because they are replaced instead of upgraded"""
     cluster_topologies: tuple[ClusterTopology, ...] = ()
+    origin: str = field(default="", compare=False, repr=False, metadata={"comment": True})
+    """how the plan was generated, according to its header. It is not a field of the file, and not in the digest"""
 
     def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes in all hops."""

@@ -24,6 +24,7 @@ from kubectl_upgrade.steps import STEPS
 MADE_BY = __version__.rpartition(".")[0]
 
 _MINOR = re.compile(r"[0-9]{1,4}\.[0-9]{1,4}")
+_ORIGIN = re.compile("^# Generated (.*)", re.MULTILINE)
 _SHOWN = 10
 _FIX = "correct the plan, or write a new one with `kubectl upgrade-cp plan`"
 
@@ -74,7 +75,8 @@ def unchecked_plan(document: Document, name: str) -> Plan:
     plan: Plan = decoder(Plan)(data, (), problems)
     preflight = expand_findings(findings, problems) if isinstance(data, dict) else ()
     refuse(problems, document, name)
-    return replace(plan, preflight=preflight)
+    origin = _ORIGIN.search(document.header)
+    return replace(plan, preflight=preflight, origin=origin[1] if origin else "")
 
 
 def _need_plan(document: Document, name: str) -> None:

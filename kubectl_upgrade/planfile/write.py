@@ -41,22 +41,19 @@ _NAMED = 5
 _HOP, _STAGE = "- ", "  - "
 
 
-def write(plan: Plan, origin: str = "") -> str:
-    """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2.
-
-    `origin`: how the plan was generated, for the header.
-    """
-    return "".join(f"{line}\n" for line in (*_summary(plan, origin), *_fields(plan), *checksum_comments(plan)))
+def write(plan: Plan) -> str:
+    """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2."""
+    return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *checksum_comments(plan)))
 
 
-def _summary(plan: Plan, origin: str) -> Iterator[str]:
+def _summary(plan: Plan) -> Iterator[str]:
     rows = overview(plan)
     width = max(map(len, rows))
     yield f"# {title(plan)}"
     yield from (f"#   {label:<{width}}  {text}" for label, text in rows.items())
     yield "#"
-    shown = visible(origin) or "by kubectl upgrade-cp."
-    yield f"# Generated {shown}{' ...' if len(shown) < len(origin) else ''}"
+    shown = visible(plan.origin) or "by kubectl upgrade-cp."
+    yield f"# Generated {shown}{' ...' if len(shown) < len(plan.origin) else ''}"
     yield _USAGE
 
 

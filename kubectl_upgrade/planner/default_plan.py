@@ -62,7 +62,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     """Plan again from the facts that this plan pins, with default options."""
     if not plan.hops:
         return DefaultPlan(plan, ())
-    maintenance = _maintenance(plan)
+    maintenance = maintenance_in(plan)
     if plan.is_rollback:
         hops = _rollback_hops(plan)
     elif plan.is_maintenance:
@@ -188,7 +188,8 @@ def _maintenance_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
     return (replace(hop, stages=stages),)
 
 
-def _maintenance(plan: Plan) -> Maintenance | None:
+def maintenance_in(plan: Plan) -> Maintenance | None:
+    """What the plan does to the operating system of its nodes."""
     updates, reboots = plan.steps_of(InstallUpdates), plan.steps_of(RebootStep)
     if not updates and not reboots:
         return None

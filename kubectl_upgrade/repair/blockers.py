@@ -108,7 +108,7 @@ def _cannot_try(survey: Survey, restore: Restore, size: int) -> Iterator[Preflig
     if free is None or free - needed >= threshold:
         return
     message = f"the trial needs {needed} MiB in /var/lib/upgrade-cp, and {free} MiB are free"
-    fix = f"free up {needed + threshold - free} MiB there, or add --no-trial"
+    fix = f"free up {needed + threshold - free} MiB there, or add --no-trial, which restores the data untested"
     if free < needed:
         yield finding("blocker", "free-space", node.name, message, fix)
     else:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.checks import Result
 from kubectl_upgrade.model.health import Health, Link
+from kubectl_upgrade.model.lost_nodes import DELETE_NODE
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.findings import Check, finding
@@ -84,7 +85,8 @@ def unexplained_faults(survey: Survey, found: Sequence[PreflightEntry], *, repai
     explained |= {entry.node for entry in findings if entry.result == result}
     for name in (name for name in not_ready if working and name not in explained):
         why = "nothing on its machine explains that" if name in survey.nodes else "its machine could not be inspected"
-        fix = f"check the machine and `kubectl describe node {name}`; delete the Node if the machine no longer exists"
+        fix = f"check the machine and `kubectl describe node {name}`"
+        fix += "" if name in survey.nodes else f"; {DELETE_NODE}"
         findings.append(finding(result, "node-not-ready", name, f"the Node is not Ready, and {why}", fix))
     if not (decided or explained or any(node.services.nodes for node in survey.control_planes)):
         message = "no API server listed the Nodes, so they may not be Ready"

@@ -49,6 +49,8 @@ class Folder:
         """by cluster uid, oldest first"""
         self.nodes: dict[str, KnownNodes] = {}
         """by the hash of the CA"""
+        self.is_discarded = False
+        """in a rehearsal: the user cannot open its files, so they have no paths"""
         self._holders: dict[str, Process] = {}
         self._adopted = 0
 
@@ -167,7 +169,7 @@ class MemoryJournal:
         async with self._process.call(Point(call="journal.keep")):
             self._need_open()
             self._run.kept[name] = text
-            return f"{self._run.run}/{name}"
+            return "" if self._folder.is_discarded else f"{self._run.run}/{name}"
 
     async def finish(self) -> None:
         async with self._process.call(Point(call="journal.finish")):

@@ -247,7 +247,7 @@ class Journal(Protocol):
         """All undamaged entries, oldest first."""
 
     async def keep(self, name: str, text: str) -> str:
-        """Save a text in the run's directory, such as the output of a failed step, and return the file's path."""
+        """Save a text in the run's directory, such as the output of a failed step, and return its path, if any."""
 
     async def finish(self) -> None:
         """Mark the run as finished, so that it cannot be resumed. The history stays."""

@@ -103,7 +103,7 @@ def not_holder(machine: Machine, doing: str, said: str, fence: Fence) -> LockedE
         f"{doing} on {machine.name}: run {run} (epoch {epoch}) holds the node",
         f"wait for that run to finish, or abort it where it was started; {SEE_LEASE}. If the Lease does not show that "
         "run, its fence is stale: abort this run if it has started (`kubectl upgrade-cp abort`), then that one "
-        f"(`abort --run {run[:8]} PLAN`)",
+        f"(`kubectl upgrade-cp abort --run {run[:8]} PLAN`)",
     )
 
 

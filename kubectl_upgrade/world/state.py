@@ -244,7 +244,7 @@ def _read_run_file(path: Path) -> dict[str, str]:
     except (ValueError, KeyError, TypeError) as error:
         raise StepError(
             f"reading {path}: it is damaged ({error!r})",
-            f"take the run over: apply PLAN --take-over {path.parent.name[:8]}",
+            f"take the run over: kubectl upgrade-cp apply PLAN --take-over {path.parent.name[:8]}",
         ) from error
 
 

@@ -24,13 +24,15 @@ def test_an_unreachable_node_is_reported_with_a_command_to_try():
     facts = sample_facts()
     silent = replace(facts, hosts={**facts.hosts, "cp3": Unknown("connection refused")})
     (finding,) = findings_of(silent, "nodes-reachable")
-    assert (finding.node, "`ssh ADDRESS true`" in finding.fix) == ("cp3", True)
+    assert (finding.node, f"`ssh {facts.control_planes[2].internal_ip} true`" in finding.fix) == ("cp3", True)
+    assert "--exclude" not in finding.fix
 
 
 def test_a_node_that_does_not_answer_blocks() -> None:
     facts = sample_facts()
     facts = replace(facts, hosts={**facts.hosts, "w1": Unknown("Connection refused")})
     golden.check(messages_of(facts, "nodes-reachable"), "w1")
+    assert "--exclude w1" in findings_of(facts, "nodes-reachable")[0].fix
 
 
 def test_a_control_plane_without_facts_blocks() -> None:

@@ -15,6 +15,7 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.faults import Fault
 from tests.cli.operator_shell import TO, copied, plan, run, simulated_cluster, upgraded
+from tests.cli.program import run_program
 from tests.support import harm
 
 PLANS = Path(__file__).parents[2] / "plans"
@@ -123,10 +124,74 @@ def test_a_requested_pause_is_also_reached_if_the_plan_pauses_there():
 
 
 @pytest.mark.slow
-def test_a_requested_pause_moves_to_the_next_hop(tmp_path, monkeypatch):
-    with simulated_cluster(tmp_path, monkeypatch, "v1.35.4"):
+def test_a_requested_pause_is_kept_for_every_hop(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.34.4") as model:
         plan()
-        assert f"{TO}/prepare" in copied(run(*APPLY, "--pause-after", "prepare", code=8))
+        words = [*APPLY, "--pause-after", "add-ons"]
+        for minor in ("v1.35", "v1.36", "v1.37"):
+            words = copied(run(*words, code=8))
+            assert model.nodes["cp1"].kubelet.version.line == minor
+        assert words == list(APPLY)
+
+
+@pytest.mark.slow
+def test_a_pause_that_names_the_first_hop_is_the_only_one(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.35.4"):
+        plan("--via", "v1.36.8")
+        assert copied(run(*APPLY, "--pause-after", "v1.36.8/prepare", code=8)) == list(APPLY)
+
+
+@pytest.mark.usefixtures("model")
+def test_status_as_data_names_the_cluster_in_its_commands():
+    plan()
+    run(*APPLY, "--pause-after", "prepare", code=8)
+    for form in ("json", "yaml"):
+        output = run("status", "--context", "prod", "-o", form)
+        assert set(re.findall(r"kubectl\s+upgrade-cp\s+\w+\s+(\S+\s\w+)", output)) == {"--context prod"}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("model")
+def test_the_plan_after_an_abort_keeps_the_policy_and_overwrites_nothing():
+    Path("site.yaml").write_text("apiVersion: upgrade-cp/v1\nkind: UpgradePolicy\nexclude: [w2]\n")
+    plan("-f", "site.yaml", "--window", "Thu 00:00-09:00 UTC", "--drain-timeout", "7m")
+    shutil.copy("p.yaml", "new.yaml")
+    run(*APPLY, "--pause-after", "add-ons", code=8)
+    again = copied(run("abort"), "plan")
+    run(*again)
+    assert Path("new.yaml").read_text() == Path("p.yaml").read_text()
+    before, after = load_plan(Path("p.yaml")), load_plan(Path(again[-1]))
+    assert (after.origin, after.excluded_workers) == (before.origin, ("w2",))
+
+
+@pytest.mark.slow
+def test_the_plan_after_an_abort_in_a_later_hop_leaves_out_the_versions_behind_it(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.35.4"):
+        plan("--via", "v1.36.8")
+        run(*APPLY, "--pause-after", "add-ons", code=8)
+        run(*copied(run("abort"), "plan"))
+
+
+@pytest.mark.slow
+def test_the_plan_after_an_abort_between_two_steps_finishes_the_upgrade(model):
+    plan("--two-step")
+    run(*APPLY, code=8)
+    run(*copied(run(*copied(run("abort"), "plan"))), "--yes")
+    assert upgraded(model) == {"cp1", "w1", "w2"}
+
+
+@pytest.mark.slow
+def test_a_ready_worker_without_ssh_is_left_out_instead_of_deleted(model):
+    plan()
+    model.faults.add(Fault(kind="ssh-cut", node="w2", action="apt-install-kubeadm", seconds=999_999))
+    run_program(*APPLY)
+    unreachable = run_program(*APPLY).stderr
+    assert "delete node" not in unreachable
+    pods = [pod["metadata"]["uid"] for pod in model.store.pods_on("w2") if pod["metadata"]["namespace"] == "shop"]
+    run(*copied(run(*copied(unreachable, "abort")), "plan"))
+    assert load_plan(Path("new.yaml")).excluded_workers == ("w2",)
+    assert pods
+    assert set(pods) <= {pod["metadata"]["uid"] for pod in model.store.pods_on("w2")}
 
 
 @pytest.mark.slow
@@ -145,14 +210,18 @@ def test_the_plan_for_an_excluded_worker_keeps_the_version(model):
     run(*copied(planned, "prepare"))
     applied = run(*APPLY)
     stale = run(*APPLY, code=3)
-    assert copied(planned, "plan") == copied(applied, "plan") == copied(stale, "plan")
-    run(*copied(run(*copied(planned, "plan"), "--no-availability-probe")), "--yes")
+    assert all(copied(output, "plan")[1:3] == ["--to", "v1.36.8"] for output in (planned, applied, stale))
+    run(*copied(run(*copied(applied, "plan"))), "--yes")
     assert {str(node.kubelet.version) for node in model.nodes.values()} == {"v1.36.8"}
 
 
 @pytest.mark.parametrize(
     ("example", "ending"),
-    [("two-minors", f"--to {TO} -o new.yaml"), ("rollback", "rollback -o new.yaml"), ("patch-night", "header")],
+    [
+        ("two-minors", f"plan --to {TO} --via v1.36.8 -o new.yaml"),
+        ("rollback", "rollback -o new.yaml"),
+        ("patch-night", "plan --os-updates security -o new.yaml"),
+    ],
 )
 def test_the_advice_of_a_script_gets_the_command_for_its_kind_of_plan(example, ending):
     loaded = load_plan(PLANS / f"{example}.yaml")

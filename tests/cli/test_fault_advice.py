@@ -36,3 +36,10 @@ def test_a_broken_application_stops_one_apply(fault, cause, tmp_path):
     (error,) = re.findall(r"(?s)\nerror: .*?   -> ", done.stdout)
     assert "shop/web" in error
     assert cause in error
+
+
+def test_a_rehearsal_names_no_file_that_it_has_not_written():
+    plan = Path(__file__).parents[2] / "plans/single-control-plane.yaml"
+    done = run_program("rehearse", plan, "--fault", "action-fails,node=cp1,action=pull-images")
+    output = done.stdout + done.stderr
+    assert (done.returncode, "error:" in output, ".txt" in output) == (0, True, False)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 import shlex
 from pathlib import Path
 
@@ -10,7 +12,10 @@ import pytest
 from kubectl_upgrade.cli.app import COMMANDS, command
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal import suggested
-from kubectl_upgrade.cli.terminal.output import for_display
+from kubectl_upgrade.cli.terminal.output import as_text, for_display
+from kubectl_upgrade.cli.terminal.progress import JsonProgress
+from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.world import RealClock
 from tests.support import golden
 
 TYPED = Connection(context="prod eu", ssh_to="name", ssh_config=Path("lab/ssh"), as_group=["a", "b"], level=6)
@@ -63,3 +68,36 @@ def test_secrets_in_urls_become_placeholders() -> None:
         "https://USER:PASSWORD@api",
         "https://mirror/TOKEN/k8s",
     ]
+
+
+@pytest.mark.parametrize("verb", ["cordon w1", "create clusterrolebinding x", "logs x", "some-plugin x", "-A get pods"])
+def test_any_verb_of_kubectl_gets_the_flags(verb: str) -> None:
+    assert for_display(f"run `kubectl {verb}`") == f"run `kubectl {FOR_KUBECTL} {verb}`"
+
+
+@pytest.mark.parametrize("text", ["apt-mark hold kubectl kubelet kubeadm", "/usr/bin/kubectl belongs to x"])
+def test_the_package_and_the_binary_are_not_commands(text: str) -> None:
+    assert for_display(text) == text
+
+
+def test_a_line_that_is_printed_again_gets_no_flag_twice() -> None:
+    once = for_display("`kubectl upgrade-cp abort`, then kubectl get nodes")
+    assert for_display(once) == once
+
+
+def test_in_data_the_lines_of_a_file_stay_as_they_are() -> None:
+    data = json.loads(as_text({"checks": [{"fix": "kubectl get nodes", "diff": ["kubectl get nodes"]}]}, "json"))
+    assert data["checks"] == [{"fix": f"kubectl {FOR_KUBECTL} get nodes", "diff": ["kubectl get nodes"]}]
+
+
+def test_a_suggested_plan_gets_a_file_that_does_not_exist(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("back.yaml", "back-2.yaml"):
+        Path(name).touch()
+    printed = for_display("back.yaml: `kubectl upgrade-cp rollback -o back.yaml`, `kubectl upgrade-cp apply back.yaml`")
+    assert re.findall(r"back\S*yaml", printed) == ["back.yaml", "back-3.yaml", "back-3.yaml"]
+
+
+def test_json_events_get_the_flags(capsys) -> None:
+    JsonProgress(RealClock())(Note("kubectl get nodes"))
+    assert f"kubectl {FOR_KUBECTL} get nodes" in json.loads(capsys.readouterr().out).values()

@@ -14,7 +14,7 @@ def test_only_a_rollback_needs_its_trial(bare):
     rollback = bare.act("try-control-plane", "v1.31.14", "1a2b3c4d-v1.32.13")
     assert rollback.code == 1
     assert "v1.31.14 cannot be tried on today's data: images" in rollback.text
-    assert "rollback --no-trial -o FILE" in rollback.text
+    assert "--no-trial" in rollback.text
 
 
 def test_the_private_disk_keeps_its_space_reserved(bare):

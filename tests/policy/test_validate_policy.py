@@ -111,3 +111,10 @@ def test_the_pre_commit_hook_takes_policies():
     assert re.search(hook["files"], "plans/policy/upgrade.yaml")
     assert not re.search(hook["files"], ".github/workflows/test-upgrade.yaml")
     assert run_program(*hook["entry"].split()[1:], EXAMPLE).returncode == 0
+
+
+def test_an_empty_file_may_be_meant_as_a_policy(tmp_path):
+    (tmp_path / "upgrade.yaml").touch()
+    done = run_program("validate", tmp_path / "upgrade.yaml")
+    assert done.returncode == 3
+    golden.check(done.stderr, "policy")

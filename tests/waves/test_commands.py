@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from kubectl_upgrade.simulation.faults import Fault
+from tests.cli.operator_shell import copied
 from tests.cli.program import PROGRAM
 from tests.support.operator import assert_upgraded
 from tests.waves.kills import campaign_with_kills
@@ -189,3 +190,18 @@ def test_finished_and_failed_clusters_say_what_was_down(fleet):
     assert all("Down during the run: kube-system/coredns" in cluster["health"] for cluster in clusters)
     status = json.loads(fleet.run("status", fleet.plans, "-o", "json").stdout)
     assert status["clusters"][0]["health"] == clusters[0]["health"]
+
+
+@pytest.mark.slow
+def test_a_stopped_directory_prints_the_command_that_continues_it(fleet):
+    fleet.add("eu-1"), fleet.add("eu-2")
+    stopped = fleet.run("apply", fleet.plans, "--yes", "--parallel=2", "--max-failures=1", "--pause-after=prepare")
+    assert copied(stopped.stderr) == ["apply", str(fleet.plans), "--yes", "--parallel", "2", "--max-failures", "1"]
+    assert (stopped.returncode, fleet.run(*copied(stopped.stderr)).returncode) == (8, 0)
+
+
+@pytest.mark.slow
+def test_the_command_for_a_paused_directory_has_its_approval(fleet):
+    fleet.add("eu-1", "canary")
+    paused = fleet.run("apply", fleet.plans, "--yes", "--campaign=c")
+    assert (paused.returncode, fleet.run(*copied(paused.stderr)).returncode) == (8, 0)

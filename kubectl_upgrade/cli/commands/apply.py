@@ -213,7 +213,7 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
         pinned=flags.pinned,
         confirm=flags.confirm,
         campaign=flags.campaign,
-        pauses_on_request=bool(flags.pause_after),
+        command=flags.command(str(directory)),
         ended=outcome.add_wave,
     )
     flags.backup_directory()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -141,7 +142,7 @@ def write_plan(
     from kubectl_upgrade.operations.prepare import stages_to_prepare
     from kubectl_upgrade.planfile.write import write
 
-    text = write(made, origin)
+    text = write(replace(made, origin=origin))
     write_text(text, file)
     if not blockers:
         require_valid(made, text)

@@ -99,6 +99,7 @@ def rehearse(
         )
     plan = load_plan(file) if file is not None else None
     model = from_plan(plan, seed=seed) if plan is not None else sample(version=FROM, seed=seed)
+    model.folder.is_discarded = True
     check_faults(model, planned, hooks=plan is not None and bool(plan.hooks))
     # stdout has other data: the sample's plan, or JSON events
     in_use = plan is None or progress is ProgressForm.JSON or sys.stdout.isatty()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from collections.abc import Iterator
 from dataclasses import asdict
@@ -14,7 +13,7 @@ import typer
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.plan_file import STDIN, is_wave
 from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
-from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display
+from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display, json_line
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
@@ -98,8 +97,8 @@ async def _show(
 
 def _printed(found: Status, output: Output) -> str:
     if output is Output.YAML:
-        return "---\n" + as_text(json.loads(json.dumps(asdict(found))), "yaml").rstrip()
-    return json.dumps(asdict(found)) if output is Output.JSON else "\n".join(lines(found))
+        return "---\n" + as_text(asdict(found), "yaml").rstrip()
+    return json_line(asdict(found)) if output is Output.JSON else "\n".join(lines(found))
 
 
 def lines(found: Status) -> Iterator[str]:

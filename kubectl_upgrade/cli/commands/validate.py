@@ -107,7 +107,7 @@ def _file(file: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     from kubectl_upgrade.cli.recognize_policy import is_policy
     from kubectl_upgrade.repair.schema import validate_any
 
-    data = plan_bytes(file)
+    data = plan_bytes(file, may_be_policy=True)
     if is_policy(data):
         return _policy(data, name_of(file), allowed)
     plan = validate_any(data, name_of(file))

@@ -11,7 +11,7 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from kubectl_upgrade.cli.terminal.suggested import add_stored_flags
+from kubectl_upgrade.cli.terminal.suggested import complete_commands, complete_in_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.redaction import redacted
@@ -22,7 +22,7 @@ def for_display(text: str) -> str:
     """A message as it is printed. It may quote nodes, the API and files, so secrets and control characters are removed.
     Commands in it get the flags that they need.
     """
-    return escape_for_terminal(add_stored_flags(redacted(text)))
+    return escape_for_terminal(complete_commands(redacted(text)))
 
 
 def notify(line: str = "") -> None:
@@ -67,11 +67,17 @@ OutputFlag: TypeAlias = Annotated[Output, typer.Option("--output", "-o", help="O
 
 def as_text(data: object, form: str) -> str:
     """The data as `json` or `yaml`."""
+    data = complete_in_data(data)
     if form == "json":
         return json.dumps(data, indent=2, ensure_ascii=False) + "\n"
     import yaml
 
     return yaml.safe_dump(data, sort_keys=False, allow_unicode=True, width=120)
+
+
+def json_line(data: object) -> str:
+    """The data as JSON on one line."""
+    return json.dumps(complete_in_data(data))
 
 
 def write_text(text: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from collections.abc import Iterator
@@ -12,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import typer
 
-from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.cli.terminal.output import ProgressForm, json_line, notify
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
@@ -190,7 +189,7 @@ class JsonProgress:
         """Print an event with its time (UTC). A closed stdout never ends a run."""
         at = self._clock.now().isoformat(timespec="milliseconds")
         with suppress(OSError):
-            typer.echo(json.dumps({"time": at, "event": event, **self._context, **fields}))
+            typer.echo(json_line({"time": at, "event": event, **self._context, **fields}))
 
 
 def _plain(part: object) -> object:

@@ -1,7 +1,4 @@
-"""Adds this call's connection flags to the commands that messages suggest.
-
-Without them, a pasted command could go to a different cluster.
-"""
+"""Completes the commands that messages suggest: a pasted one goes to the same cluster, and overwrites no file."""
 
 from __future__ import annotations
 
@@ -10,13 +7,20 @@ from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from enum import Enum
 from functools import cache
+from itertools import count
+from os.path import lexists
 from shlex import quote
 from typing import Any
 
+from kubectl_upgrade.cli.terminal.wrapping import KUBECTL
 from kubectl_upgrade.model.redaction import MASK, redacted
 
-_VERBS = "annotate|apply|auth|certificate|delete|describe|drain|edit|get|label|patch|rollout|scale|taint|uncordon"
-_COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|kubectl(?= (?:-n|{_VERBS}) )")
+_PLAIN_KUBECTL = rf"(?<![\w/-]){KUBECTL}(?= (?!upgrade-cp|--context N)[a-z-][\w-]* )"
+_COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|{_PLAIN_KUBECTL}")
+# after `$ `, the demo shows what it types itself
+_NEW_PLAN = re.compile(r"(?<!\$ )kubectl upgrade-cp (?:plan|rollback) (?:.* )?-o (?P<stem>\w+)\.yaml")
+# the keys in JSON and YAML that quote files and programs
+_VERBATIM = {"diff", "differences", "output"}
 # flags that do not affect which cluster is contacted
 _OTHERS = {"level", "namespace", "cache_dir", "disable_compression"}
 # flags of this plugin that kubectl does not have
@@ -33,17 +37,34 @@ def remember(connection: Any) -> None:
     _typed.update(_flags(connection))
 
 
-def add_stored_flags(text: str) -> str:
-    """Add the stored flags to each command in the text, as far as that command accepts them."""
+def complete_commands(text: str) -> str:
+    """Give each command in the text the stored flags that it accepts, and a new plan a file that does not exist."""
+    for plan in reversed(list(_NEW_PLAN.finditer(text))):
+        taken, start = f"{plan['stem']}.yaml", plan.start("stem")
+        if lexists(taken):
+            unused = next(name for number in count(2) if not lexists(name := f"{plan['stem']}-{number}.yaml"))
+            text = text[:start] + re.sub(rf"(?<!\S){re.escape(taken)}", unused, text[start:])
     return _COMMAND.sub(_with_flags, text) if _typed else text
+
+
+def complete_in_data(data: Any) -> Any:
+    """Like `complete_commands`, for data that is printed as JSON or YAML."""
+    if isinstance(data, dict):
+        return {key: value if key in _VERBATIM else complete_in_data(value) for key, value in data.items()}
+    if isinstance(data, list | tuple):
+        return [complete_in_data(value) for value in data]
+    return complete_commands(data) if isinstance(data, str) else data
 
 
 def _with_flags(found: re.Match[str]) -> str:
     name = found["name"]
+    # the process for one cluster of a directory has added its flags already
+    rest = found.string[found.end() :].partition("\n")[0] + " "
     taken = (
         words
         for flag, words in _typed.items()
         if (not _OURS.fullmatch(flag) if name is None else flag in _parameters(name))
+        and not re.search(f" {re.escape(words)}[ `]", rest)
     )
     return " ".join((found[0], *taken))
 

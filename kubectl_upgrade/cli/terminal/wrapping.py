@@ -14,9 +14,11 @@ from kubectl_upgrade.model.text import escape_for_terminal
 
 # in fewer columns, a long word such as a path would be alone on most lines
 _NARROWEST = 40
+# kubectl as a command with any verb, and not as a word in a sentence or in a list of packages
+KUBECTL = r"kubectl(?! (?:and|or|is|was|has|still|stays|will|in|on|to|at|from|for|kube\w+|cri-tools)\b)"
 # How commands without backticks begin. A name that is also used in sentences needs its first argument.
 _PROGRAM = (
-    r"(?:kubectl (?!(?:and|or|is|still)\b)"
+    rf"(?:{KUBECTL} "
     r"|kubeadm (?:certs|config|init|join|reset|token|upgrade)\b"
     r"|(?:apt|dnf|yum) (?:-|clean|install|makecache|reinstall|remove|update|versionlock)"
     r"|(?:ssh|sudo|dpkg|rpm|containerd) (?:-|\S{1,99}@|config )|(?<=: )ssh (?=\S{0,99}\d)"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.findings import result_data
 from kubectl_upgrade.cli.terminal.output import as_text
-from kubectl_upgrade.cli.terminal.suggested import remember
+from kubectl_upgrade.cli.terminal.suggested import complete_in_data, remember
 from kubectl_upgrade.cli.usable_plan import try_planning
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import ask_each
@@ -55,8 +55,9 @@ class FleetCheck:
         """
         require_no_single_cluster(self.connection, many="several contexts")
         clusters = ask_each(self._chosen(contexts), self._check, _AT_ONCE)
+        data = _data(clusters, self.connection)
         remember(self.connection)  # or suggested commands would name the last context
-        sys.stdout.write("\n".join([*_table(clusters), ""]) if form == "table" else as_text(_data(clusters), form))
+        sys.stdout.write("\n".join([*_table(clusters), ""]) if form == "table" else as_text(data, form))
         if blocked := [context for context, found in clusters.items() if found.state == "blocked"]:
             raise PreflightError(f"blockers in {several(len(blocked), 'cluster')}: {some_of(blocked)}", _ONE_CLUSTER)
         if unsure := [context for context, found in clusters.items() if found.state != "ready"]:
@@ -140,10 +141,14 @@ def _reasons(found: ClusterCheck) -> Iterator[str]:
         yield first_line(" ".join(found.message.split()))
 
 
-def _data(clusters: Mapping[str, ClusterCheck]) -> Json:
+def _data(clusters: Mapping[str, ClusterCheck], connection: Connection) -> Json:
     """The table as data. docs/reference/output.md describes the fields."""
     states = dict(Counter(found.state for found in clusters.values()))
-    return {"states": states, "clusters": [_cluster_data(context, found) for context, found in clusters.items()]}
+    rows = []
+    for context, found in clusters.items():
+        remember(replace(connection, context=context))
+        rows.append(complete_in_data(_cluster_data(context, found)))
+    return {"states": states, "clusters": rows}
 
 
 def _cluster_data(context: str, found: ClusterCheck) -> Json:

@@ -10,6 +10,7 @@ from typing import TypeAlias
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify, print_error
+from kubectl_upgrade.cli.terminal.suggested import complete_commands
 from kubectl_upgrade.cli.waves.directory import Member
 from kubectl_upgrade.engine.campaigns.campaign import read_campaign_state
 from kubectl_upgrade.engine.run_state.history import History
@@ -51,7 +52,8 @@ def run_cluster(connection: Connection, work: Work, success: State, member: Memb
         notify(error.message)
     except UpgradeError as error:
         print_error(error)
-        return _state_after(error, world, plan)
+        state = _state_after(error, world, plan)
+        return replace(state, message=complete_commands(state.message))
     return ClusterState(state=success)
 
 
@@ -82,7 +84,7 @@ def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
     if isinstance(error, WindowClosedError):
         return replace(found, state="waiting", opens=error.opens, message="")
     if isinstance(error, StoppedError):
-        return replace(found, state="paused" if error.approval else "stopped")
+        return replace(found, state="paused" if error.approval else "stopped", next_pause_after=error.next_pause_after)
     if found.changed or found.approval:
         return found
     return replace(

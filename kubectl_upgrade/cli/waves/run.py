@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import json
 import signal
 import sys
 from collections import Counter
@@ -19,7 +18,7 @@ from shlex import quote
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.digest import require_digest
-from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.cli.terminal.output import ProgressForm, json_line, notify
 from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.cli.waves.children import Children, Line
 from kubectl_upgrade.cli.waves.directory import Member, Wave, read_wave, refuse
@@ -29,6 +28,7 @@ from kubectl_upgrade.cli.waves.runner import Runner, write_line
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
 from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, TerminatedError, UpgradeError, UsageError
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import several, some_of
@@ -63,8 +63,8 @@ class WaveOptions:
     """the value of --digest"""
     confirm: bool = False
     campaign: Campaign | None = None
-    pauses_on_request: bool = False
-    """--pause-after is given"""
+    command: ApplyCommand | None = None
+    """the arguments of `apply`, for the command that continues; None for `prepare`"""
     ended: Callable[[Wave, Mapping[str, ClusterState], int], None] = lambda *_: None
     """gets the final state of each cluster, and the number of clusters that had anything to do"""
 
@@ -189,7 +189,28 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
     for line in wave_table(wave, queue.states, sys.stderr, nodes=False):
         notify(line)
     if error := _outcome(queue, runner.signals, options):
+        if options.command:
+            error.apply_again = _apply_again(options.command, options, queue.states)
         raise error
+
+
+def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str, ClusterState]) -> str:
+    """The command that continues. It retries the failures of a campaign only if no cluster is paused."""
+    paused = [found.approval for found in states.values() if found.state == "paused" and found.approval]
+    failed = [found.approval for found in states.values() if found.state == "failed" and found.approval]
+    command = replace(typed, approve=tuple(dict.fromkeys((*typed.approve, *(paused or failed)))))
+    if (following := _next_pause_after(states)) is not None:
+        command.pause_after = following
+    parallel = f" --parallel {options.parallel}" if options.parallel > 1 else ""
+    return f"{command}{parallel}" + (f" --max-failures {options.max_failures}" if options.max_failures else "")
+
+
+def _next_pause_after(states: Mapping[str, ClusterState]) -> str | None:
+    """The next value of --pause-after. None until every cluster has reached it, or if no value fits all plans."""
+    values = {found.next_pause_after for found in states.values() if found.state not in _FINISHED}
+    if values != {""} and any(found.state in _FINISHED for found in states.values()):
+        return None
+    return values.pop() if len(values) == 1 else None
 
 
 def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> UpgradeError | None:
@@ -202,9 +223,10 @@ def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> Upgr
         return TerminatedError(f"terminated; {message}", fix="run the same command again to continue")
     if queue.halted and queue.queued:
         message += f"; {len(queue.queued)} did not start, because failures exceed --max-failures"
-    again = f"run the same command again{_approvals(left)}"
-    if options.pauses_on_request and not signals and all(found.state == "stopped" for found in left.values()):
-        again += "; to pass the stage of --pause-after, leave that flag out"
+    again = f"run {'apply' if options.command else 'prepare'} again{_approvals(left)}"
+    is_at_pause = all(found.state == "stopped" and found.next_pause_after is not None for found in left.values())
+    if is_at_pause and _next_pause_after(queue.states) is None:
+        again += "; the plans have different hops, so apply them one at a time, or leave out --pause-after"
     if all(found.state in _WAITING for found in left.values()) and (signals or not queue.queued):
         return StoppedError(message, fix=f"to continue, {again}")
     return StepError(message, fix=f"fix the causes in the table, then {again}")
@@ -243,4 +265,4 @@ def _last_event(progress: ProgressForm) -> Iterator[dict[str, object]]:
 
 
 def _write_event(event: str, **fields: object) -> None:
-    write_line(json.dumps({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **fields}))
+    write_line(json_line({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **fields}))

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import select
 import sys
 from pathlib import Path
 
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.terminal.output import Output, as_text
+from kubectl_upgrade.cli.terminal.output import Output, as_text, json_line
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import survey
@@ -28,7 +27,7 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
         if output is Output.TEXT:
             text = "\n".join(wave_table(wave, states, sys.stdout, nodes=True))
         elif output is Output.JSON:
-            text = json.dumps(wave_data(wave, states))
+            text = json_line(wave_data(wave, states))
         else:
             text = "---\n" + as_text(wave_data(wave, states), "yaml").rstrip()
         if text != shown:

@@ -73,6 +73,8 @@ class ClusterState:
     message: str = ""
     approval: str = ""
     """the value of --approve that continues a paused or failed run"""
+    next_pause_after: str | None = None
+    """set if the run has reached --pause-after; see StoppedError"""
     changed: bool = False
     """a failed run has changed a node, or a running one retries such a failure or has no API server"""
     repeatable: bool = False

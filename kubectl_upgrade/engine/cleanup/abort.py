@@ -34,6 +34,7 @@ from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
 from kubectl_upgrade.model.continuing import where_the_plan_is
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
+from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.records import RunRecord, UnitRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
@@ -81,7 +82,8 @@ async def _end_own_run(world: World, apply_options: ApplyOptions, without: froze
             raise NoRunError(message, fix="no run holds the lock, so there is nothing to abort")
         raise UsageError(
             message,
-            fix=f"{held} can be aborted on the machine that started it, or with `abort --run {held.run[:8]} PLAN`",
+            fix=f"{held} can be aborted on the machine that started it; if nobody is working on it there, use "
+            f"`kubectl upgrade-cp abort --run {held.run[:8]} PLAN`",
         )
     try:
         history = await History.load(journal, world.clock)
@@ -109,7 +111,7 @@ async def _plan_of_run(world: World, history: History, plan: Plan | None) -> Pla
     held = await retry_api(world.clock, lambda: lock.holder(world.cluster))
     run = history.journal.run
     if plan is None and held is not None:
-        raise UsageError(f"the journal of run {run[:8]} is lost", fix="pass its plan: abort PLAN")
+        raise UsageError(f"the journal of run {run[:8]} is lost", fix="pass its plan: kubectl upgrade-cp abort PLAN")
     if plan is not None and held is not None and held.run == run:
         require_plan_of_lock(held, plan)
     return plan
@@ -121,8 +123,8 @@ async def _end_foreign_run(
     if plan is None:
         raise UsageError(
             "aborting a run from another machine requires its plan",
-            fix=f"abort --run {wanted} PLAN; {where_the_plan_is(wanted)}. If that machine is lost too, see "
-            "docs/guides/troubleshooting.md",
+            fix=f"kubectl upgrade-cp abort --run {wanted} PLAN; {where_the_plan_is(wanted)}. If that machine is lost "
+            "too, see docs/guides/troubleshooting.md",
         )
     found = await find_run(world, plan, wanted, without)
     if found.offline:
@@ -177,7 +179,7 @@ async def abort_run(run: Run, without: frozenset[str]) -> None:
     await clean_up(run, without)
     for line in kept_backups(run.plan, run.history, run.fence.run):
         run.note(line)
-    await report_remaining_state(run, [target for target in targets if target.name not in without])
+    await report_remaining_state(run, targets, without)
 
 
 async def _require_idle(run: Run, target: NodeTarget) -> None:
@@ -205,7 +207,7 @@ async def _running_on(run: Run, target: NodeTarget) -> UnitRecord | None:
     if not isinstance(record, RunRecord):
         raise StepError(
             f"{target.name}: the state of its actions could not be read: {record.reason}",
-            fix=f"run abort again when it is reachable, or `abort --without {target.name}` if it is lost",
+            fix=f"run abort again when it is reachable; {abort_without(target.name)}",
         )
     return next((unit for unit in record.units if unit.state == "running"), None)
 

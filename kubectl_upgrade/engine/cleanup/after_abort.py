@@ -12,6 +12,7 @@ from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.errors import AccessError, PreflightError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
 from kubectl_upgrade.model.nodes import NodeObject
@@ -20,6 +21,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups
+from kubectl_upgrade.planner.plan_again import plan_again
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.world import World
 
@@ -59,15 +61,14 @@ class _ClusterState:
         return host.kubeadm.kubelet if isinstance(host, HostFacts) and isinstance(host.kubeadm, Kubeadm) else None
 
 
-async def report_remaining_state(run: Run, targets: Sequence[NodeTarget]) -> None:
+async def report_remaining_state(run: Run, targets: Sequence[NodeTarget], without: Collection[str]) -> None:
     """Report the state of the cluster and of the nodes that the run changed. A failure does not affect the abort."""
     try:
-        seen = await _read_state(run.world, targets)
+        seen = await _read_state(run.world, [target for target in targets if target.name not in without])
     except (AccessError, PreflightError) as error:
         run.note(f"cannot determine the state of the cluster: {error.message}")
         return
-    names = [node.name for node in run.plan.control_planes]
-    for line in (*_state(seen), *_newer_kubeadm(seen), *_next_commands(run.plan, seen, names)):
+    for line in (*_state(seen), *_newer_kubeadm(seen), *_next_commands(run.plan, seen, without)):
         run.note(line)
 
 
@@ -134,27 +135,29 @@ def _not_started(seen: _ClusterState, node: NodeObject) -> Iterator[str]:
     yield message
 
 
-def _next_commands(plan: Plan, seen: _ClusterState, control_planes: Collection[str]) -> Iterator[str]:
+def _next_commands(plan: Plan, seen: _ClusterState, without: Collection[str]) -> Iterator[str]:
     """The commands that bring the whole cluster to one version: the newer version of the run, or the older one."""
+    skipped = [node.name for node in seen.nodes if node.name in without and not node.control_plane]
+    again = plan_again(plan, reached=min(seen.servers.values()), exclude=skipped)
     if plan.is_maintenance:
-        yield "to continue with the remaining nodes, create a new plan with the same flags"
+        yield f"to continue with the remaining nodes: {again}"
         return
     older, newer = sorted((plan.cluster.from_, plan.cluster.to))
     up, back = ("upgrade again", "finish the rollback") if plan.is_rollback else ("finish the upgrade", "roll back")
     newest = max(seen.servers.values())
     if not (seen.uniform and newest == newer):
-        yield f"to {'upgrade' if seen.uniform else up}: kubectl upgrade-cp plan --to {newer} -o p.yaml"
+        yield f"to {'upgrade' if seen.uniform else up}: {plan_command(newer) if plan.is_rollback else again}"
     if seen.uniform and newest == older:
         return
     try:
-        choose_backups(newest, backups_of(seen.hosts, [*control_planes]))
+        choose_backups(newest, backups_of(seen.hosts, [node.name for node in plan.control_planes]))
     except PreflightError as error:
         if newest == older:
-            yield f"to {back}: kubectl upgrade-cp plan --to {older} -o rest.yaml"
+            yield f"to {back}: {plan_command(older)}"
         else:
             yield error.message
     else:
-        yield f"to {back}: kubectl upgrade-cp rollback -o rollback.yaml"
+        yield f"to {back}: {again if plan.is_rollback else 'kubectl upgrade-cp rollback -o rollback.yaml'}"
 
 
 def _by_version(found: Iterable[tuple[str, Version]]) -> str:

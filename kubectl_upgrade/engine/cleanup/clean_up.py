@@ -20,6 +20,7 @@ from kubectl_upgrade.engine.try_pod.scheduling import delete_test_pods
 from kubectl_upgrade.facts.nodes import node_object, read_node, read_nodes
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.ids import StepId
@@ -75,12 +76,12 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
                 return
             raise AccessError(
                 f"{target.name} cannot be cleaned up: {error.message}",
-                fix=f"run apply again when it answers, or `kubectl upgrade-cp abort --without {target.name}`",
+                fix=f"run apply again when it answers; {abort_without(target.name)}",
             ) from error
 
     await run_limited(release, [target for target in await remaining_nodes(run) if target.name not in without])
     for name in sorted(without):
-        run.note(f"{name} was left alone{stays}")
+        run.note(f"{name} was not contacted over ssh{stays}")
     await remove_records(run)
     await delete_test_pods(run.cluster, run.world.clock, run.note)
     if run.plan.availability:

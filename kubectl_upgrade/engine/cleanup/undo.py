@@ -18,6 +18,7 @@ from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.kept_settings import is_in_api
+from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import some_of
@@ -52,7 +53,8 @@ async def return_kubelet(run: Run, target: NodeTarget) -> None:
     try:
         await act(_VIA_OWN.action(target, run.plan.cluster_configuration))
     except StepError as error:
-        fix = f"fix the cause and abort again; or use abort --without {target.name}, and then run {_by_hand(target)}"
+        skip = f"kubectl upgrade-cp abort --without {target.name}"
+        fix = f"fix the cause and abort again; or use `{skip}`, and then run {_by_hand(target)}"
         raise StepError(error.message, fix) from error
     run.note(f"{target.name}: {_VIA_OWN.TITLE}: done")
 
@@ -91,7 +93,7 @@ def _is_via_endpoint(run: Run, target: NodeTarget, host: Maybe[HostFacts]) -> bo
     if not isinstance(record, RunRecord):
         raise StepError(
             f"cannot read which actions have run on {target.name}: {record.reason}",
-            fix=f"run abort again when it is reachable, or `abort --without {target.name}` if it is lost",
+            fix=f"run abort again when it is reachable; {abort_without(target.name)}",
         )
     started: set[str] = set()
     reverted: set[str] = set()

@@ -15,6 +15,7 @@ from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError, awaiting
+from kubectl_upgrade.model.lost_nodes import DELETE_NODE
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.targets import Worker
@@ -69,7 +70,7 @@ def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int)
     return (
         f"{len(down)} of its {len(worker.pool.nodes)} nodes {'is' if len(down) == 1 else 'are'} not Ready or left "
         f"unfinished by this run ({', '.join(down[:5])}), and maxUnavailable is {max_unavailable}: repair them, or "
-        "delete their Nodes if the machines no longer exist"
+        f"abort the run and plan again with --exclude NODE; {DELETE_NODE}"
     )
 
 

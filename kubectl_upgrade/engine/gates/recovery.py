@@ -223,6 +223,6 @@ class Recovery:
         return StepError(
             f"{self.consequence}: workloads that were healthy before the run have not recovered after {seconds:.0f} "
             f"s{ceiling}:\n" + "\n".join(lines),
-            fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`"
-            + (", which also accepts a namespace" if further else ""),
+            fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`, which "
+            "the run then neither checks nor protects" + (". The flag accepts a namespace" if further else ""),
         ).with_awaited(Awaited(nodes=[one.node for one in self._left() if one.node], pods=pods))

@@ -39,7 +39,7 @@ async def require_older_kubelets(run: Run, hop: Hop, stage: Stage) -> None:
     newer = newer or await _newer_on_disk(run, hop, planned)
     if newer:
         joined = some_of([node.name for node in above if not node.control_plane and node.uid not in run.pool_of])
-        again = "`kubectl upgrade-cp abort`, then `kubectl upgrade-cp rollback -o FILE`"
+        again = "`kubectl upgrade-cp abort`, then create a new plan"
         raise StepError(
             f"control planes cannot be rolled back to {hop.to} while kubelets are newer: {some_of(newer)}",
             fix=f"{joined} joined after the plan was created: run {again}"

@@ -70,7 +70,7 @@ def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
     if any(effect.pdb for effect in effects):
         remedies.append("relax the PodDisruptionBudget")
     if any(effect.webhook for effect in effects):
-        remedies.append("set the webhook's failurePolicy to Ignore")
+        remedies.append("set the webhook's failurePolicy to Ignore (requests then pass unchecked while it is down)")
     if not all(effect.pdb or effect.webhook for effect in effects):
         remedies.append("accept a surged Deployment's downtime with `apply --ignore-workload NAMESPACE/NAME`")
     harm = [f"deadlock on {several(len(forecast.having('deadlock')), 'workload')}"] if effects else []

@@ -112,7 +112,7 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
         stop=run.stop,
         preparatory=call.stage_target.stage.is_harmless and not call.stage_target.stage.is_best_effort,
         reboots="machine" in call.planned.step.RESTARTS,
-        if_lost=if_lost(run.plan, target),
+        if_lost=lambda: if_lost(run, target),
         may_retry=lambda unit: run.campaign is None or run.campaign.may_retry(unit),
         on_failure=run.failed_units.add,
         progress=progress,

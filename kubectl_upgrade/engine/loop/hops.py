@@ -15,12 +15,12 @@ from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.errors import AccessError, PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import stage_targets, targets_of
+from kubectl_upgrade.planner.plan_again import plan_again
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 
 
@@ -69,7 +69,7 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
             await pause_on_request(run, hop, stage)
     except StoppedError as pause:
         if is_requested and not run.stop.reason:  # also if the plan itself pauses here
-            pause.next_pause_after = next_pause_after(run, hop, limits.pause_after)
+            pause.next_pause_after = next_pause_after(run, hop, stage, limits.pause_after)
         raise
 
 
@@ -141,7 +141,7 @@ async def _report_joined(run: Run) -> None:
         return  # not worth a failure: the plan is done
     joined = [f"{node.name} ({node.kubelet})" for node in old if node.name not in owned]
     if joined:
-        later = f"to upgrade them: {plan_command(run.plan.cluster.to)}"
+        later = f"to upgrade them: {plan_again(run.plan, reached=run.plan.cluster.to, all_workers=True)}"
         run.note(f"not in the plan, so not upgraded: {some_of(joined)}; {later}")
     kept = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in old if node.name in owned]
     if kept:

@@ -27,11 +27,16 @@ def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
     return pause_after == stage.stage and not any(run.history.begun_in(later) for later in again)
 
 
-def next_pause_after(run: Run, hop: Hop, pause_after: str) -> str:
-    """The value of --pause-after once it is reached in this hop: the same stage of a later hop, if there is one."""
-    following = run.plan.hops[run.plan.hops.index(hop) + 1 :]
-    again = (later.id_of(stage) for later in following for stage in later.stages if stage.stage == pause_after)
-    return str(next(again, ""))
+def next_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> str:
+    """The value of --pause-after once it is reached in this hop: the same stage of a later hop, if there is one.
+
+    Suggestions never name the first hop with that stage. An operator who does so wants only that pause.
+    """
+    hops = [other for other in run.plan.hops if any(same.stage == stage.stage for same in other.stages)]
+    following = hops[hops.index(hop) + 1 :]
+    if not following or pause_after == str(hops[0].id_of(stage)):
+        return ""
+    return str(following[0].id_of(stage))
 
 
 async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:

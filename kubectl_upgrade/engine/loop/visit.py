@@ -117,7 +117,7 @@ async def _fence(run: Run, target: NodeTarget) -> bool:
     try:
         return await fence_node(run, target)
     except NodeUnreachableError as error:
-        fix = f"{error.fix}; {if_lost(run.plan, target)}"
+        fix = f"{error.fix}; {await if_lost(run, target)}"
         raise NodeUnreachableError(f"{target.name} is unreachable: {error.message}", fix) from error
 
 
@@ -133,7 +133,7 @@ async def _read_node(run: Run, target: NodeTarget, facts: Sequence[str]) -> Host
     try:
         return await retry_ssh(run.world.clock, ask)
     except NodeUnreachableError as error:
-        fix = f"run apply again when it is reachable; {if_lost(run.plan, target)}"
+        fix = f"run apply again when it is reachable; {await if_lost(run, target)}"
         raise StepError(f"{target.name} is unreachable: {error.message}", fix) from error
 
 

@@ -32,6 +32,7 @@ from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanErro
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.inventory import PoolNode
 from kubectl_upgrade.model.logins import control_plane_login_error
+from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -225,7 +226,7 @@ def _require_comparable(comparison: Comparison) -> None:
     )
     fix = error.fix
     if comparison.run:
-        fix += "; if one of them is lost for good, run `kubectl upgrade-cp abort --without NODE`, then replace it"
+        fix += f". For each such node: {abort_without('NODE')}"
     raise AccessError(error.message, fix=fix)
 
 
@@ -240,8 +241,6 @@ def _require_no_drift(plan: Plan, comparison: Comparison) -> None:
     if not comparison.changed and versions == {plan.cluster.to} and not plan.is_maintenance:
         raise PlanError(f"the cluster is already at {plan.cluster.to}", fix="this plan has nothing left to do")
     fix = "create a new plan"
-    if plan.is_rollback:
-        fix += " with `kubectl upgrade-cp rollback -o FILE`"
     if comparison.changed:
         fix = f"end this run with `kubectl upgrade-cp abort`, then {fix}"
     raise PlanError(

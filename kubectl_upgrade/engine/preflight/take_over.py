@@ -70,8 +70,9 @@ async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str
         if record.run not in {"", run}:
             raise LockedError(
                 f"{name} is held by another run, {record.run[:8]}",
-                fix=f"end that run where it was started, or with `abort --run {record.run[:8]} PLAN`; "
-                f"to end this run without {name}: `abort --run {wanted[:8]} PLAN --without {name}`",
+                fix=f"end that run where it was started, or with `kubectl upgrade-cp abort --run {record.run[:8]} "
+                f"PLAN`; to end this run without {name}: `kubectl upgrade-cp abort --run {wanted[:8]} PLAN "
+                f"--without {name}`",
             )
     if held is not None:
         require_plan_of_lock(held, plan)

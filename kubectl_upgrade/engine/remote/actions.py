@@ -69,7 +69,7 @@ class ActionRunner:
     """a download, a backup or a trial: nothing is left half done if it is not restarted"""
     reboots: bool = False
     """the action may reboot the node, so the node may be unreachable for up to its `limit_seconds`"""
-    if_lost: str = ""
+    if_lost: Callable[[], Awaitable[str]] | None = None
     """what to do if the node never recovers from a reboot"""
     may_retry: Callable[[str], bool] = lambda _: True
     """may the action start again after this unit has failed? If not, that failure is reported"""
@@ -217,7 +217,7 @@ class ActionRunner:
                     "check its console; only DaemonSet pods and static pods were running on it. Boot it, with the "
                     f"previous kernel if necessary, then run {self.command} again"
                 )
-                + (f"; {self.if_lost}" if self.if_lost else ""),
+                + (f"; {await self.if_lost()}" if self.if_lost else ""),
             ) from error
 
     def _output_or_raise(self, status: UnitStatus, action: Action, unit: str) -> str:

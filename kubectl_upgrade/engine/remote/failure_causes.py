@@ -153,8 +153,8 @@ class FailureCauses:
             host = (await probe_hosts(self.world.nodes, [node], ("evidence",)))[node.name]
             evidence = host.evidence if isinstance(host, HostFacts) else host
             if isinstance(evidence, str):
-                where = await self.history.journal.keep(file, evidence)
-                error.add_note(f"diagnostics from {node.name} (logs, containers, disk usage): {where}")
+                if where := await self.history.journal.keep(file, evidence):
+                    error.add_note(f"diagnostics from {node.name} (logs, containers, disk usage): {where}")
             else:
                 self.watch(Note(f"could not collect diagnostics from {node.name}: {evidence.reason}"))
 

@@ -24,6 +24,7 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
 )
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
@@ -79,7 +80,7 @@ async def require_identity(world: World, host_machine: Machine, ca_hash: str) ->
         raise StepError(
             f"the machine at {host_machine.address} cannot be identified as {host_machine.name}: {why}",
             fix=f"check the ssh configuration and the address of {host_machine.name}; nothing was uploaded to that "
-            f"machine. Then try again, or end the run without the node: abort --without {host_machine.name}",
+            f"machine. Then try again; {abort_without(host_machine.name)}",
         )
 
 

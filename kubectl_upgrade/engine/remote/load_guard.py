@@ -72,7 +72,7 @@ class LoadGuard:
             fix = f"run {runner.command} again when the cluster is less busy"
             if action.name == "try-control-plane":
                 abort = "run `kubectl upgrade-cp abort` and " if runner.command == "apply" else ""
-                fix += f", or {abort}create the plan again with --no-trial"
+                fix += f", or {abort}create the plan again with --no-trial, which leaves the new version untested"
             raise WorkEndedError(f"{what}, because {error.reason}", fix, reason=error.reason) from error
 
     @property

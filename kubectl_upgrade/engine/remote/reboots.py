@@ -8,7 +8,10 @@ from datetime import datetime
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
-from kubectl_upgrade.model.errors import NodeUnreachableError
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError
+from kubectl_upgrade.model.lost_nodes import DELETE_NODE, abort_without
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets
@@ -37,9 +40,15 @@ async def wait_for_rebooting(world: World, plan: Plan, steps: Mapping[str, datet
     await run_limited(wait, [target for target in node_targets(plan) if target.name in since])
 
 
-def if_lost(plan: Plan, target: NodeTarget) -> str:
-    """Advice for a node that may never become reachable again."""
-    if isinstance(target, Worker):
-        return f"to continue without it, run `kubectl delete node {target.name}`, then apply again"
-    others = "keep the other control planes up until it is back; " if len(plan.control_planes) > 1 else ""
-    return f"{others}if it is lost, run `kubectl upgrade-cp abort --without {target.name}`, then replace it"
+async def if_lost(run: Run, target: NodeTarget) -> str:
+    """Advice for a node that may never become reachable again. A Node that may still run pods must not be deleted."""
+    end = abort_without(target.name)
+    if not isinstance(target, Worker):
+        others = "keep the other control planes up until it is back; " if len(run.plan.control_planes) > 1 else ""
+        return f"{others}{end}"
+    advice = f"{end}; it prints the command that plans the rest without {target.name}"
+    with suppress(AccessError, PreflightError):
+        node = await read_node(run.world.cluster, target.name)
+        if node is not None and not node.ready:
+            advice += f". Its Node is not Ready: after `kubectl delete node {node.name}`, apply skips it; {DELETE_NODE}"
+    return advice

@@ -159,7 +159,7 @@ def locked_error(found: Holder) -> LockedError:
     return LockedError(
         f"the cluster is locked by {found}",
         fix="wait until that run has ended. If its operator cannot finish it, apply the same plan with "
-        f"`--take-over {found.run[:8]}`",
+        f"`--take-over {found.run[:8]}`, which locks that operator's client out",
     )
 
 

@@ -193,6 +193,6 @@ def _way_out(receivers: _Receivers) -> str:
     if receivers.disconnected():
         repair = "repair these network pods (`kubectl describe pod` and `kubectl logs` show why they fail)"
     return (
-        f"{repair}, then run apply again; to drain the nodes anyway, run `kubectl upgrade-cp abort`, and then `plan` "
-        f"again with --waive '{TakePodBaseline.NAME}=REASON@until=YYYY-MM-DD'"
+        f"{repair}, then run apply again; to drain the nodes although evicted pods may not start, run `kubectl "
+        f"upgrade-cp abort`, and then `plan` again with --waive '{TakePodBaseline.NAME}=REASON@until=YYYY-MM-DD'"
     )

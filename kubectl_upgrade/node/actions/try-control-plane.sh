@@ -68,8 +68,8 @@ fi
 # what a trial that has passed reported about them, for the next one with the same settings
 documents=$UPGRADE_CP_KEEP/config-maps-$version
 
-if is_rollback; then command=rollback new_snapshot=yes; else command=plan new_snapshot=; fi
-without_trial="or continue without the trial: 'kubectl upgrade-cp abort', then 'kubectl upgrade-cp $command --no-trial -o FILE'"
+if is_rollback; then new_snapshot=yes; else new_snapshot=; fi
+without_trial="or, to use $version untested, run 'kubectl upgrade-cp abort' and plan again with --no-trial"
 
 # A rollback relies on the trial: nothing else tells what the earlier version could not read.
 not_tried() {

@@ -14,7 +14,8 @@ max_seconds=$(database_seconds 180 "$snapshot_bytes")
 as_table='Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
 
 not_tried() {
-    fail "the restore cannot be tried on this node: $1" "correct that, then apply again; or plan again with --no-trial. Nothing was stopped"
+    fail "the restore cannot be tried on this node: $1" \
+        "correct that, then apply again; or plan again with --no-trial, which restores the data untested. Nothing was stopped"
 }
 
 fail_to_decrypt() {

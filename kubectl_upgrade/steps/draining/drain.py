@@ -155,7 +155,8 @@ class DrainNode(Step):
         if alone:
             raise EvictionRefusedError(
                 f"no controller would recreate {some_of(alone)}",
-                fix="delete or move them, or abort and make a new plan with `unmanagedPods: delete`",
+                fix="move them or give them a controller; to lose them, delete them, or abort and make a new plan with "
+                "`unmanagedPods: delete`",
             )
         keeping = [pod_name(pod) for pod in pods if keeps_empty_dir(pod)] if self.empty_dir == "stop" else []
         if keeping:

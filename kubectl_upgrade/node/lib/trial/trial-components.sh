@@ -171,7 +171,7 @@ fail_if_corrupt() {
     corrupt=$(sed -n 's/.*corrupt object,.* Key: \([^,]*\),.*/\1/p' "$trial_dir/kube-apiserver/log" | sort -u | head -n 20 |
         paste -s -d ' ')
     [ -z "$corrupt" ] || fail "the API server of $version cannot read these objects in etcd: $corrupt" \
-        "rewrite or delete them with the version that runs now, then apply again; nothing was changed"
+        "rewrite them with the version that runs now, or save and delete them, then apply again; nothing was changed"
 }
 
 # component_url COMPONENT: print where it listens.

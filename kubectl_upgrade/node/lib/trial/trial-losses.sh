@@ -75,7 +75,7 @@ _advice_to_accept_losses() {
     local kind
     kind=$(cat "$trial_dir/lost" "$trial_dir/unknown" | head -n 1 | sed 's/[: ].*//')
     printf '%s\n' \
-        "Or let them go: 'kubectl upgrade-cp abort', then 'kubectl upgrade-cp rollback --may-lose KIND -o FILE', with a KIND such as $kind"
+        "To lose that data instead, run 'kubectl upgrade-cp abort' and plan again with --may-lose KIND, such as $kind"
 }
 
 # check_losses REVISION: fail if the earlier API server would lose something of the data at this revision of the copy.
@@ -96,5 +96,5 @@ check_losses() {
         return
     fi
     fail "${lost:+the API server of $version would not keep: $lost}${unknown:+${lost:+. }nobody can say whether the API server of $version keeps: $unknown}" \
-        "change or delete these objects, then apply again; no control plane was changed. $(_advice_to_accept_losses)"
+        "change these objects, or save and delete them, then apply again; no control plane was changed. $(_advice_to_accept_losses)"
 }

@@ -130,5 +130,5 @@ fail_unreadable() {
         fi
     done
     fail "the API server of $version cannot read what is stored as${objects:- $1}: ${message:-no answer}" \
-        "rewrite or delete these objects with the version that runs now, then apply again; nothing was changed"
+        "rewrite these objects with the version that runs now, or save and delete them, then apply again; nothing was changed"
 }
