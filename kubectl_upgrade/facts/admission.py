@@ -15,6 +15,7 @@ from kubectl_upgrade.facts.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webho
 from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.model.apiserver import Admission, DryRun, Outcome, RequiredWebhook
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
+from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.network import NetworkDaemon
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -64,21 +65,19 @@ class _Request:
 
 
 async def read_admission(
-    cluster: Cluster, kube_system: Json, repository: str, node: str, daemons: Sequence[NetworkDaemon] = ()
+    cluster: Cluster, level: str, repository: str, node: str, daemons: Sequence[NetworkDaemon] = ()
 ) -> Admission:
     """Send seven concurrent dry runs, which store nothing, if the cluster has webhooks, policies, quotas or Pod
     Security levels that might reject the changes.
 
-    `repository`: the registry of the cluster's images; `node`: one of its control planes.
+    `level`: from `pod_security_level`; `repository`: the registry of the cluster's images; `node`: a control plane.
     """
     found = await asyncio.gather(*(_configurations(cluster, kind, place) for kind, place in _SETTINGS))
     # one policy may be served as two versions
     listed = dict(entry for entries in found if not isinstance(entries, Unknown) for entry in entries)
     names = tuple(listed)
     unlisted = tuple(names.reason for names in found if isinstance(names, Unknown))
-    labels = kube_system["metadata"].get("labels") or {}
-    strict = labels.get(_ENFORCED, "privileged") != "privileged"
-    if not names and not strict and not unlisted:
+    if not names and level == "privileged" and not unlisted:
         return Admission()
     dry_runs = await asyncio.gather(*(_dry_run(cluster, act) for act in _requests(repository, node)))
     webhooks = [webhook for webhooks in listed.values() for webhook in webhooks]
@@ -91,6 +90,12 @@ async def read_admission(
         served=await read_served_webhooks(reader, webhooks),
         at_boot=await read_boot_webhooks(reader, webhooks, daemons),
     )
+
+
+def pod_security_level(kube_system: Json, static_pods: Iterable[StaticPod]) -> str:
+    """The namespace's label decides. Without one, an API server's AdmissionConfiguration may set a default."""
+    default = "unknown" if any(pod.has_admission_configuration for pod in static_pods) else "privileged"
+    return str((kube_system["metadata"].get("labels") or {}).get(_ENFORCED, default))
 
 
 async def read_required_webhooks(cluster: Cluster) -> tuple[Webhook, ...]:
@@ -221,12 +226,13 @@ def _health_check(repository: str) -> Json:
 
 def _create(kind: str, resource: str, path: str, spec: Mapping[str, object]) -> _Request:
     shown = DryRun(act=f"create a {kind} in {_NAMESPACE}", right=f"create {resource}", kubeadm_error="CreateJob")
-    body = {
-        "apiVersion": "v1" if kind == "Pod" else "batch/v1",
-        "kind": kind,
-        "metadata": {"name": _HEALTH_CHECK, "namespace": _NAMESPACE},
-        "spec": spec,
-    }
+    metadata: Json = {"name": _HEALTH_CHECK, "namespace": _NAMESPACE}
+    if kind == "Pod":  # a policy may exempt it by what the Job controller adds
+        job = {"apiVersion": "batch/v1", "kind": "Job", "name": _HEALTH_CHECK, "uid": "rehearsal", "controller": True}
+        labels = {"job-name": job["name"], "controller-uid": job["uid"]}
+        labels |= {f"batch.kubernetes.io/{key}": value for key, value in labels.items()}
+        metadata |= {"labels": labels, "ownerReferences": [job]}
+    body = {"apiVersion": "v1" if kind == "Pod" else "batch/v1", "kind": kind, "metadata": metadata, "spec": spec}
     return _Request(shown, path, body, create=True)
 
 

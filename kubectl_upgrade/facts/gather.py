@@ -10,7 +10,7 @@ from typing import Literal, TypeAlias, cast
 
 from kubectl_upgrade.facts import kubeadm_config, kubelet_config
 from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_kube_proxy
-from kubectl_upgrade.facts.admission import read_admission
+from kubectl_upgrade.facts.admission import pod_security_level, read_admission
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_kubelets
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.hosts import FACTS, Asked
@@ -103,7 +103,7 @@ async def gather(
             (*usual, *on_demand),
         ),
         _drains(api, nodes, None if target and machines.replaced(target) else target),
-        _network_and_admission(api, nodes, namespace, config.image_repository),
+        _network_and_admission(api, nodes, pod_security_level(namespace, pods), config.image_repository),
     )
     return Facts(
         uid=namespace["metadata"]["uid"],
@@ -261,12 +261,12 @@ async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequen
 
 
 async def _network_and_admission(
-    api: Cluster, nodes: Sequence[NodeObject], kube_system: Json, repository: str
+    api: Cluster, nodes: Sequence[NodeObject], level: str, repository: str
 ) -> tuple[Maybe[PodNetwork], Admission]:
     network = await read_pod_network(api, nodes)
     daemons = () if isinstance(network, Unknown) else network.daemons
     first = next((node.name for node in nodes if node.control_plane), "")
-    return network, await read_admission(api, kube_system, repository, first, daemons)
+    return network, await read_admission(api, level, repository, first, daemons)
 
 
 async def _drains(

@@ -287,6 +287,7 @@ def static_pod(raw: Json) -> StaticPod:
     wanted = _image_of(component, spec["containers"])
     runs = [c for c in status.get("containerStatuses") or [] if "running" in c.get("state", {})]
     running = _image_of(component, runs)
+    words = [word for entry in spec["containers"] for key in ("command", "args") for word in entry.get(key) or ()]
     return StaticPod(
         component=component,
         node=spec.get("nodeName", ""),
@@ -295,12 +296,12 @@ def static_pod(raw: Json) -> StaticPod:
         ready=is_ready(raw),
         running=len(runs) == len(spec["containers"]),
         advertised=(raw["metadata"].get("annotations") or {}).get(_ADVERTISED, ""),
-        emulated=_emulated_by(spec["containers"]),
+        emulated=_emulated_by(words),
+        has_admission_configuration=any("--admission-control-config-file" in word for word in words),
     )
 
 
-def _emulated_by(containers: Sequence[Json]) -> str:
-    words = (word for container in containers for key in ("command", "args") for word in container.get(key) or ())
+def _emulated_by(words: Sequence[str]) -> str:
     flag = f"--{EMULATED_VERSION}="
     return next((emulated_line(word.removeprefix(flag)) for word in words if word.startswith(flag)), "")
 

@@ -311,3 +311,4 @@ class StaticPod:
     """host:port that this API server advertises, by kubeadm's annotation"""
     emulated: str = ""
     """the minor version that it emulates: `v1.36`; empty if it emulates none"""
+    has_admission_configuration: bool = False

@@ -17,13 +17,13 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Json
 from tests.support import golden
+from tests.support.gather import KUBE_SYSTEM, FakeCluster, FakeNodes, lab, look
 
-KUBE_SYSTEM: Json = {"metadata": {"name": "kube-system"}}
 EVERYTHING = frozenset({"Job", "Pod", "Deployment", "DaemonSet", "ConfigMap", "Node"})
 
 
-async def admission_of(model: ModelCluster, kube_system: Json = KUBE_SYSTEM) -> Admission:
-    return await read_admission(simulated_world(model).cluster, kube_system, "registry.k8s.io", "cp1")
+async def admission_of(model: ModelCluster) -> Admission:
+    return await read_admission(simulated_world(model).cluster, "privileged", "registry.k8s.io", "cp1")
 
 
 def everything(model: ModelCluster) -> str:
@@ -84,11 +84,63 @@ async def test_a_webhook_that_ignores_kube_system_refuses_nothing() -> None:
     assert {dry_run.outcome for dry_run in (await admission_of(model)).dry_runs} == {"passed"}
 
 
-@pytest.mark.parametrize(("level", "tried"), [("restricted", 7), ("baseline", 7), ("privileged", 0)])
-async def test_pod_security_on_kube_system_needs_dry_runs(level: str, tried: int) -> None:
-    labels = {"pod-security.kubernetes.io/enforce": level}
-    admission = await admission_of(sample(), {"metadata": {"name": "kube-system", "labels": labels}})
-    assert len(admission.dry_runs) == tried
+class WithPodPolicy:
+    """An API server with only built-in admission, which rejects each pod that `allows` does not."""
+
+    def __init__(self, cluster, allows):
+        self.cluster, self.allows = cluster, allows
+
+    def __getattr__(self, name):
+        return getattr(self.cluster, name)
+
+    async def dry_run_create(self, _, body):
+        if body["kind"] == "Pod" and not self.allows(body["metadata"]):
+            raise ApiError('pods "x" is forbidden: no', status=403)
+        return body
+
+    async def dry_run_patch(self, _, body):
+        return body
+
+
+@pytest.mark.parametrize(
+    ("level", "flags", "tried"),
+    [
+        ("restricted", [], True),
+        ("baseline", [], True),
+        ("privileged", [], False),
+        ("", [], False),
+        ("", ["--admission-control-config-file=/etc/kubernetes/admission.yaml"], True),
+        ("privileged", ["--admission-control-config-file=/etc/kubernetes/admission.yaml"], False),
+    ],
+)
+def test_pod_security_by_label_or_by_default_needs_dry_runs(level, flags, tried):
+    class WithFlags(FakeCluster):
+        async def list(self, path, **selectors):
+            listed = await super().list(path, **selectors)
+            for container in (container for raw in listed for container in raw["spec"].get("containers", ())):
+                container["command"] = ["kube-apiserver", *flags]
+            return listed
+
+    labels = {"pod-security.kubernetes.io/enforce": level} if level else {}
+    cluster = WithFlags(lab(), objects={KUBE_SYSTEM: {"metadata": {"uid": "6f1c", "labels": labels}}})
+    admission = look(WithPodPolicy(cluster, lambda _: False), FakeNodes()).admission
+    assert [dry_run.right for dry_run in admission.dry_runs if dry_run.outcome == "denied"] == ["create pods"] * tried
+
+
+@pytest.mark.parametrize(
+    ("allows", "outcomes"),
+    [
+        (lambda pod: pod.get("labels", {}).get("job-name", "").startswith("upgrade-health-check"), {"passed"}),
+        (lambda pod: "batch.kubernetes.io/job-name" in pod.get("labels", {}), {"passed"}),
+        (lambda pod: any(owner["kind"] == "Job" for owner in pod.get("ownerReferences", ())), {"passed"}),
+        (lambda pod: "team" in pod.get("labels", {}), {"passed", "denied"}),
+    ],
+    ids=["job-name", "prefixed-job-name", "owner", "another-label"],
+)
+async def test_a_policy_sees_the_pod_as_the_job_controller_creates_it(allows, outcomes):
+    cluster = WithPodPolicy(simulated_world(sample()).cluster, allows)
+    admission = await read_admission(cluster, "restricted", "registry.k8s.io", "cp1")
+    assert {dry_run.outcome for dry_run in admission.dry_runs} == outcomes
 
 
 async def test_missing_add_ons_need_no_dry_run() -> None:
@@ -121,7 +173,7 @@ class RefusingApi:
 
 async def refused(listing: ApiError | None, answer: ApiError) -> Admission:
     cluster = cast("Cluster", RefusingApi(listing, answer))
-    return await read_admission(cluster, KUBE_SYSTEM, "registry.k8s.io", "cp1")
+    return await read_admission(cluster, "privileged", "registry.k8s.io", "cp1")
 
 
 FORBIDDEN = ApiError('jobs.batch is forbidden: User "u" cannot create resource "jobs" in API group "batch"', status=403)
