@@ -61,8 +61,8 @@ def _problems(
     if reboot.swaps and next_setting(host, context, "failSwapOn", facts.fail_swap_on).value != "false":
         yield _swap_problem(reboot)
     for mount in reboot.by_hand:
-        message = f"{mount} was mounted manually, and will not be mounted after a reboot"
-        yield Level.BLOCKER, message, "add it to /etc/fstab, or write a mount unit for it"
+        message = f"the file system on {mount} will not be mounted after a reboot"
+        yield Level.BLOCKER, message, "list this device in /etc/fstab without noauto, or enable a mount unit for it"
     if reboot.relabels:
         message = "SELinux will relabel all files at the next boot (/.autorelabel), which can take hours"
         yield Level.BLOCKER, message, "reboot that node separately first; deleting the file leaves wrong labels"

@@ -145,7 +145,7 @@ class Reboot:
     swapoff_files: tuple[str, ...] = ()
     """crontabs, units and scripts that run swapoff at boot"""
     by_hand: tuple[str, ...] = ()
-    """file systems used by Kubernetes that were mounted manually"""
+    """file systems used by Kubernetes that the next boot does not mount"""
     unset: tuple[str, ...] = ()
     """kernel settings that are currently in effect, but are not set at boot"""
     boot_mib: int

@@ -26,7 +26,7 @@ def reboot(lines: Lines) -> Reboot:
         off=tuple(sorted(name for name, unit in units.items() if name.endswith(".service") and _is_off(unit))),
         swaps=() if "masked" in lines.all("swap-target") else (*_fstab_swaps(lines), *_unit_swaps(units)),
         swapoff_files=lines.all("swapoff"),
-        by_hand=lines.all("by-hand"),
+        by_hand=tuple(_lost_mounts(lines, units)),
         unset=tuple(_unset(lines)),
         boot_mib=int(free) // _KIB_IN_MIB,
         kernel_mib=-(-int(needed) // _KIB_IN_MIB),
@@ -56,12 +56,24 @@ def _is_gone(unit: dict[str, str]) -> bool:
 
 
 def _is_wanted(unit: dict[str, str]) -> bool:
-    return any(unit.get(name) for name in ("WantedBy", "RequiredBy", "TriggeredBy"))
+    """Mounts do not count: those of pods require the mount above them, but are gone after a boot."""
+    others = " ".join(unit.get(name, "") for name in ("WantedBy", "RequiredBy", "TriggeredBy")).split()
+    return any(not other.endswith(".mount") for other in others)
 
 
 def _is_off(unit: dict[str, str]) -> bool:
     """Does this service stay stopped at boot? Another unit may start a disabled one."""
     return _is_gone(unit) or (unit.get("UnitFileState") == "disabled" and not _is_wanted(unit))
+
+
+def _lost_mounts(lines: Lines, units: dict[str, dict[str, str]]) -> Iterator[str]:
+    """The next boot reads /etc/fstab as it is now, which systemd may not have reloaded yet."""
+    for entry, mount in (line.split(" ", 1) for line in lines.all("mount")):
+        unit = next((unit for unit in units.values() if unit.get("Where") == mount), {})
+        has_own_unit = unit.get("SourcePath") not in {"/etc/fstab", "/proc/self/mountinfo"}
+        is_pulled_in = _is_wanted(unit) and (entry == "noauto" or has_own_unit)
+        if _is_gone(unit) or not (entry == "auto" or is_pulled_in):
+            yield mount
 
 
 def _fstab_swaps(lines: Lines) -> Iterator[str]:

@@ -16,16 +16,36 @@ resolver_unit() {
     case $(kubelet_setting resolvConf resolv-conf) in /run/systemd/resolve/*) echo systemd-resolved.service ;; esac
 }
 
-# by-hand MOUNT: mounted now, but neither by /etc/fstab nor by a unit
+show_units() {
+    echo "unit "
+    timeout "$((10 * SLOWNESS))" systemctl show --property=Id,Where,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
+        "$@" </dev/null 2>/dev/null | sed 's/^/unit /'
+}
+
+find_mount() {
+    findmnt --noheadings --first-only --mountpoint "$@"
+}
+
+# fstab_entry MOUNT: print `auto`, `noauto`, `other-disk` or `none`.
+fstab_entry() {
+    local tag mounted
+    tag=$(find_mount "$1" --fstab --output SOURCE | sed -En 's/^((PART)?(UUID|LABEL))=.*/\1/p; s,^/dev/.*,UUID,p')
+    mounted=$([ -n "$tag" ] && find_mount "$1" --direction backward --output "$tag")
+    if [ -n "$mounted" ] && [ "$mounted" != "$(find_mount "$1" --fstab --output "$tag")" ]; then
+        echo other-disk
+    else
+        case ,$(find_mount "$1" --fstab --output OPTIONS), in ,,) echo none ;; *,noauto,*) echo noauto ;; *) echo auto ;; esac
+    fi
+}
+
+# mount FSTAB_ENTRY MOUNT, and its unit
 mounts() {
     local directory mount
     for directory in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker "$(image_directory)"; do
         [ ! -d "$directory" ] || findmnt --noheadings --output TARGET --target "$directory"
-    done | sort -u | while read -r mount; do
-        if [ "$mount" != / ] && ! findmnt --fstab --mountpoint "$mount" >/dev/null &&
-            [ -z "$(systemctl show --property=FragmentPath --value "$mount" 2>/dev/null </dev/null)" ]; then
-            echo "by-hand $mount"
-        fi
+    done | sort -u | grep -vx / | while read -r mount; do
+        echo "mount $(fstab_entry "$mount") $mount"
+        show_units "$mount"
     done
 }
 
@@ -62,8 +82,7 @@ load_kubelet_flags
 echo "boot $(free_kib /boot) $(($(kernel_bytes) / 1024))"
 reboot_reasons | sed 's/^/needed /'
 # shellcheck disable=SC2046 # one word or none
-timeout "$((10 * SLOWNESS))" systemctl show --property=Id,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
-    kubelet.service "$(runtime_unit)" $(resolver_unit) '*.swap' </dev/null 2>/dev/null | sed 's/^/unit /'
+show_units kubelet.service "$(runtime_unit)" $(resolver_unit) '*.swap'
 echo "swap-target $(systemctl is-enabled swap.target 2>/dev/null </dev/null)"
 # other lines of fstab may have passwords
 grep -Es '^\s*\S+\s+\S+\s+swap\s' /etc/fstab | sed 's/^/fstab /'
