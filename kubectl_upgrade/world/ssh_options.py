@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import os
-import re
 import stat
 import tempfile
-from contextlib import suppress
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Literal
 
@@ -15,12 +14,15 @@ from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, UsageError
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login import kept_host_keys
-from kubectl_upgrade.world.login.destination import destination_of
+from kubectl_upgrade.world.login.destination import HOST, destination_of
+from kubectl_upgrade.world.login.effective_config import effective_config
 
 # The path of a socket has at most 104 bytes on macOS and 108 on Linux, with the null byte at its end. ssh adds `/%C`
 # (40 hexadecimal digits) and, while it creates the socket, a suffix of 17 bytes.
 _LONGEST_DIRECTORY = 104 - 1 - 1 - 40 - 17
 _OTHERS_MAY_WRITE = stat.S_IWGRP | stat.S_IWOTH
+_LOGIN_KEYWORDS = ("hostname", "port", "user", "identityfile", "proxyjump", "proxycommand", "hostkeyalias")
+_UNLISTED_HOST = "unlisted.invalid"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,12 +64,12 @@ class SshOptions:
         return [*config, *jump, (f"{self.user}@" if self.user else "") + self.destination_of(machine)]
 
     def misses_entry_of(self, machine: Machine) -> bool:
-        """Whether ssh connects by address, although --ssh-config has an entry for the node's name alone."""
-        with suppress(OSError):
-            if self.config and self.destination == "address" and machine.name != machine.address:
-                entry = rf"(?im)^\s*Host\s+{re.escape(machine.name)}\s*$"
-                return bool(re.search(entry, os.fsdecode(read_limited(self.config))))
-        return False
+        """Whether ssh connects by address, although --ssh-config has settings that only the node's name gets."""
+        if not self.config or self.destination != "address" or not HOST.fullmatch(machine.name):
+            return False
+        own = _login_settings(self.config, machine.name) - _login_settings(self.config, _UNLISTED_HOST)
+        own -= {f"hostname {machine.address}"}
+        return bool(own and own - _login_settings(self.config, machine.address))
 
     def arguments(self, folder: Path, *, ask: bool = False) -> list[str]:
         """Write the configuration file, and return the options that come before `--` in every call.
@@ -117,6 +119,13 @@ class SshOptions:
         if self.config is None:  # what ssh reads without -F
             return f"{lines}Include ~/.ssh/config\nInclude /etc/ssh/ssh_config\n"
         return lines + _included(self.config)
+
+
+@cache
+def _login_settings(config: Path, host: str) -> frozenset[str]:
+    """The lines of `ssh -G` that decide where and how ssh logs in, except those that only repeat the host."""
+    settings = effective_config(["-F", str(config)], host)
+    return frozenset(f"{key} {settings[key]}" for key in _LOGIN_KEYWORDS if settings.get(key, host) != host)
 
 
 def socket_directory(wanted: Path | None) -> Path:

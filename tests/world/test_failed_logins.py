@@ -80,8 +80,32 @@ def test_a_configuration_that_lists_names_gets_its_flag(tmp_path, destination, s
     assert ("--ssh-to name" in login_error(Machine("w1", "192.0.2.1"), "looking", UNKNOWN, options).fix) == suggested
 
 
+@pytest.mark.parametrize(
+    ("text", "suggested"),
+    [
+        ("Host cp1 w1 w2\n  User ops\n", True),
+        ("Host w*\n  ProxyJump bastion\n", True),
+        ("Host=w1\n  Port 2222\n", True),
+        ('Host "w1"\n  IdentityFile /keys/w1\n', True),
+        ("Match originalhost w?\n  HostName %h.example.org\n", True),
+        ("Include DIRECTORY/nodes\n", True),
+        ("Host w1 192.0.2.1\n  User ops\n", False),
+        ("Host w1\n  HostName 192.0.2.1\n", False),
+        ("Host w* !w1\n  User ops\n", False),
+        ("Host 192.0.2.*\n  User ops\n", False),
+        ("Host *\n  User ops\n  ControlPath /tmp/%C\n", False),
+        ("Host w1\n  NoSuchKeyword yes\n", False),
+    ],
+)
+def test_the_flag_is_suggested_if_ssh_would_log_in_differently_by_name(tmp_path, text, suggested):
+    (tmp_path / "nodes").write_text("Host w1\n  User ops\n")
+    (tmp_path / "config").write_text(text.replace("DIRECTORY", str(tmp_path)))
+    fix = login_error(Machine("w1", "192.0.2.1"), "looking", UNKNOWN, SshOptions(config=tmp_path / "config")).fix
+    assert ("--ssh-to name" in fix) == suggested
+
+
 def test_the_advice_for_a_dead_node_begins_with_that_node(tmp_path):
-    (tmp_path / "config").write_text("Host w1\n")
+    (tmp_path / "config").write_text("Host w1\n  User ops\n")
     stderr = "ssh: connect to host 192.0.2.1 port 22: No route to host\r\n"
     fix = login_error(Machine("w1", "192.0.2.1"), "looking", stderr, SshOptions(config=tmp_path / "config")).fix
     assert fix.index("the node is up") < fix.index("If no node") < fix.index("--ssh-to name")
