@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
 
-from kubectl_upgrade.engine.run_state.events import ApiAsked, Watch
+from kubectl_upgrade.engine.run_state.events import ApiAsked, Note, Watch
 from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
@@ -19,6 +19,7 @@ from kubectl_upgrade.model.errors import (
     ApiError,
     ConflictError,
     ConnectTimeoutError,
+    RenewalError,
     StepError,
     UpgradeError,
 )
@@ -100,6 +101,7 @@ class Probe:
         """grows whenever an outage begins or ends, or a request is delayed"""
         self._since = clock.now()
         self._suspended: list[journal_event.Period] = []
+        self._without_login: dict[datetime, journal_event.Period] = {}
         self._cluster, self._clock, self._every, self._watch = cluster, clock, every_seconds, watch
 
     def figures(self, subject: str) -> journal_event.Availability:
@@ -112,6 +114,7 @@ class Probe:
             reads=self.reads.figures(),
             writes=self.writes.figures(),
             suspended=list(self._suspended),
+            without_login=list(self._without_login.values()),
         )
 
     async def run(self, uid: str) -> None:
@@ -140,11 +143,18 @@ class Probe:
 
     async def _repeat(self, request: Callable[[], Awaitable[None]], kind: Kind, counts: RequestCounts) -> None:
         answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
+        sent_at = answered_at
         try:
             while True:
                 began, counts.pending_since = self._clock.monotonic(), self._clock.now()
                 try:
                     await self._send(request)
+                except RenewalError as error:  # nothing was sent, so this says nothing about the API
+                    if kind == "reads":
+                        self._note_failed_login(error, sent_at)
+                    await self._clock.sleep(self._every)
+                    answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
+                    continue
                 except AccessError as error:
                     if isinstance(error, ApiError) and not error.starting and not unanswered(error):
                         self.refused = self.refused or error.message
@@ -166,12 +176,19 @@ class Probe:
                     counts.gap = max(counts.gap, now - answered)
                     answered, answered_at, failing = now, self._clock.now(), 0
                 counts.requests, counts.pending_since = counts.requests + 1, None
+                sent_at = self._clock.now()
                 # a slow answer shortens the sleep
                 if await self._sleep(max(0.0, began + self._every - self._clock.monotonic()), kind):
                     answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
         finally:
             if failing:
                 counts.note_outage(answered_at, self._clock.monotonic() - answered, failing)
+
+    def _note_failed_login(self, error: RenewalError, since: datetime) -> None:
+        if since not in self._without_login:
+            self._watch(Note(f"warning: {visible(error.message)}. If this lasts, stop the run and {error.fix}"))
+        seconds = (self._clock.now() - since).total_seconds()
+        self._without_login[since] = {"since": _text(since), "seconds": round(seconds, 3)}
 
     async def _sleep(self, seconds: float, kind: Kind) -> bool:
         """Returns whether the client was suspended meanwhile, which a monotonic clock may not show."""

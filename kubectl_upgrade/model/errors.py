@@ -10,6 +10,7 @@ UpgradeError
 │   ├── NodeUnreachableError
 │   │   └── LoginError
 │   └── ApiError
+│       ├── RenewalError
 │       ├── NotFoundError
 │       └── ConflictError
 ├── LockedError         7  another client holds the lock
@@ -196,6 +197,10 @@ class ApiError(AccessError):
 
 class ConnectTimeoutError(ApiError):
     """The connection was neither accepted nor refused, so the request was not sent."""
+
+
+class RenewalError(ApiError):
+    """The credential has expired and could not be renewed, so the request was not sent."""
 
 
 class NotFoundError(ApiError):

@@ -307,6 +307,8 @@ class Availability(JournalEvent):
     writes: RequestFigures
     suspended: Sequence[Period] = field(default=(), metadata={OMIT_EMPTY: True})
     """when the client was suspended"""
+    without_login: Sequence[Period] = field(default=(), metadata={OMIT_EMPTY: True})
+    """when its credential could not be renewed"""
     run_began: str = field(default="", metadata={OMIT_EMPTY: True})
     """when the run began, if this journal does not have its beginning"""
     interim: bool = field(default=False, metadata={OMIT_EMPTY: True})

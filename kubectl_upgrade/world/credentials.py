@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from base64 import b64decode, b64encode
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -12,17 +13,22 @@ from typing import Any
 from urllib.parse import quote
 
 from kubectl_upgrade.documents.limits import read_limited
-from kubectl_upgrade.model.errors import AccessError, ApiError
+from kubectl_upgrade.model.errors import AccessError, RenewalError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.text import encoding_of
-from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
+from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError, PluginMissingError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig
 
 # a server that rejects every request must not make the plugin open one login prompt after another
 _LOGIN_INTERVAL = timedelta(minutes=1)
+# the pause after each failed login doubles up to this
+_LONGEST_PAUSE_SECONDS = 15
 _NO_FILE = "pass a file with --kubeconfig FILE, or use --token or --client-certificate"
-# this makes the credential plugin ask for a new login
-_LOGIN = "log in again, as for kubectl: kubectl auth whoami"
+_LOGIN = (
+    "log in again, as for kubectl: `kubectl auth whoami`. If the identity provider is down, for example because its "
+    "node is drained, pass --kubeconfig with a client certificate, such as a control plane's /etc/kubernetes/admin.conf"
+)
+_INSTALL = "install the credential plugin that the kubeconfig names, or add its directory to PATH"
 _HTTPS = "like kubectl, this plugin only sends credentials over https: correct the server's address"
 _TOKEN = "the token may have expired: replace it with a new one"  # noqa: S105 - a message
 _PASSWORD = "correct the username and password in the kubeconfig"  # noqa: S105 - a message
@@ -59,11 +65,13 @@ class Credentials:
         self._expires: datetime | None = None
         self._refused_at = datetime.min.replace(tzinfo=UTC)
         self._logged_in = False
+        self._failure: Exception | None = None
+        self._retry_at = self._pause_seconds = 0.0
 
     def current(self) -> Credential:
         """Return the valid credential; log in if necessary. AccessError when the first login fails.
 
-        ApiError when a later login fails: it may succeed soon, so callers retry it like an unreachable API server.
+        RenewalError when a later login fails: it may succeed soon, so callers retry it like any ApiError.
         """
         if not self.kubeconfig.url.startswith("https:"):
             # like kubectl: send a secret only to a server that proves its identity
@@ -157,18 +165,24 @@ class Credentials:
         return read_limited(Path(path)) if path else b""
 
     def _log_in(self, plugin: ExecPlugin) -> Credential:
-        try:
-            status = plugin.run(first=not self._logged_in)
-            expiry = status.get("expirationTimestamp")
-            self._expires = datetime.fromisoformat(expiry) if expiry else None
-        except (PluginError, OSError, ValueError) as error:
-            raise self._error(str(error), _LOGIN) from error
-        self._logged_in = True
-        return _credential(status)
+        """During the pause after a failure, repeat its error without running the plugin."""
+        if time.monotonic() >= self._retry_at:
+            try:
+                status = plugin.run(first=not self._logged_in)
+                expiry = status.get("expirationTimestamp")
+                self._expires = datetime.fromisoformat(expiry) if expiry else None
+            except (PluginError, OSError, ValueError) as error:
+                self._failure, self._retry_at = error, time.monotonic() + self._pause_seconds
+                self._pause_seconds = min(2 * self._pause_seconds or 1, _LONGEST_PAUSE_SECONDS)
+            else:
+                self._logged_in, self._pause_seconds = True, 0
+                return _credential(status)
+        fix = _INSTALL if isinstance(self._failure, PluginMissingError) else _LOGIN
+        raise self._error(str(self._failure), fix) from self._failure
 
     def _error(self, what: str, fix: str) -> AccessError:
-        message = f"getting credentials from {self.kubeconfig.sources}: {what}"
-        return ApiError(message, fix) if self._logged_in else AccessError(message, fix)
+        message = f"the login with {self.kubeconfig.sources} fails: {what}"
+        return RenewalError(message, fix) if self._logged_in else AccessError(message, fix)
 
 
 def _credential(status: dict[str, Any]) -> Credential:

@@ -30,6 +30,10 @@ class PluginError(Exception):
     """The plugin gave no credential. The text is the same as client-go's."""
 
 
+class PluginMissingError(PluginError):
+    """The plugin is not installed."""
+
+
 class ExecPlugin:
     """The `exec` plugin of one user.
 
@@ -98,7 +102,7 @@ class ExecPlugin:
         if program is None:
             hint = str(self._plugin.get("installHint") or "").strip()
             shown = "".join(sign for sign in hint if sign.isprintable() or sign == "\n")
-            raise PluginError(f"exec: executable {self._command} not found" + (f"\n{shown}" if shown else ""))
+            raise PluginMissingError(f"exec: executable {self._command} not found" + (f"\n{shown}" if shown else ""))
         if not Path(program).is_absolute():  # like Go, never run an executable from the current directory
             raise PluginError(f"exec: cannot run executable {self._command} found relative to current directory")
         require_allowed(self._command, program, self._kuberc)

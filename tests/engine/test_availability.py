@@ -9,10 +9,12 @@ from datetime import timedelta
 import pytest
 
 from kubectl_upgrade.engine.availability import Probe
-from kubectl_upgrade.engine.run_state.events import Note
+from kubectl_upgrade.engine.run_state.events import ApiAsked, Note
 from kubectl_upgrade.engine.run_state.history import History, JournalState
+from kubectl_upgrade.engine.run_state.measurements import Measurements
+from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError, NotFoundError, StepError
+from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError, NotFoundError, RenewalError, StepError
 from kubectl_upgrade.model.journal_entry import Entry
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
 from kubectl_upgrade.planfile.plan import Availability
@@ -270,3 +272,25 @@ async def test_only_a_held_request_may_exceed_the_timeout(operator, errors, fail
     probe = Probe(Scripted(*errors, None), simulated_world(operator.model).clock, 1)
     await probe.run("uid")
     assert probe.reads.failed == failed
+
+
+NO_LOGIN = RenewalError("the issuer is down", "use a certificate")
+
+
+async def test_a_failed_login_is_no_outage_but_a_period_without_figures(operator):
+    clock, events = simulated_world(operator.model).clock, []
+    probe = Probe(Scripted(None, *[NO_LOGIN] * 200, None, None), clock, 1, events.append)
+    await probe.run("uid")
+    assert (probe.reads.requests, probe.reads.failed, probe.reads.outages) == (3, 0, [])
+    assert probe.reads.gap < 2
+    assert all(event.answered for event in events if isinstance(event, ApiAsked))
+    golden.check([event for event in events if isinstance(event, Note)], NO_LOGIN.message, NO_LOGIN.fix)
+    measurements = Measurements()
+    measurements.take(probe.figures("lease"), clock.now())
+    assert [(period.reason, round(period.seconds)) for period in measurements.unmeasured] == [("login failed", 200)]
+
+
+async def test_a_wait_that_times_out_without_a_login_gives_the_advice_for_that(operator):
+    with pytest.raises(StepError) as caught:
+        await until(simulated_world(operator.model).clock, "w1", 5, lambda: Scripted(NO_LOGIN).get(PROBE_PATH))
+    assert caught.value.fix == NO_LOGIN.fix

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import pty
 import subprocess
 import sys
+import time
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -15,9 +17,10 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.model.errors import AccessError, ApiError
+from kubectl_upgrade.model.errors import AccessError, ApiError, RenewalError
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from tests.support import golden
 from tests.support.credential_plugins import TOKEN, V1, credential, plugin
 from tests.world.api_server import Api, asking, certificate, kubeconfig, serving
 
@@ -93,6 +96,40 @@ def test_a_failed_renewal_is_retried(api: Api, tmp_path: Path) -> None:
         (tmp_path / "away").unlink()
         ask(lambda cluster: cluster.get(NODE))
     assert tokens(api) == ["t", "t"]
+
+
+@pytest.mark.slow
+def test_a_login_that_keeps_failing_backs_off_and_recovers(api: Api, tmp_path: Path) -> None:
+    api.answers = [(200, {})]
+    expired = credential(token="t", expirationTimestamp="2020-01-01T00:00:00Z")  # noqa: S106 - no secret
+    down = tmp_path / "down"
+    script = f"if [ -e {down} ]; then echo >>{down}; exit 1; fi; echo '{expired}'"
+    with asking(KubernetesOptions(kubeconfig=kubeconfig(tmp_path, api.url, plugin(script)))) as ask:
+        ask(lambda cluster: cluster.get(NODE))
+        down.touch()
+        began = time.monotonic()
+        for _ in range(30):
+            with pytest.raises(RenewalError, match="exit code 1"):
+                ask(lambda cluster: cluster.get(NODE))
+        assert len(down.read_text()) <= 2 + time.monotonic() - began
+        down.unlink()
+        while len(api.requests) < 2:
+            assert time.monotonic() < began + 30
+            with suppress(RenewalError):
+                ask(lambda cluster: cluster.get(NODE))
+            ask(lambda _: asyncio.sleep(0.1))
+
+
+@pytest.mark.parametrize(
+    ("user", "word"),
+    [(plugin("exit 1"), "--kubeconfig"), (plugin("", command="no-such-plugin"), "PATH")],
+    ids=["fails", "missing"],
+)
+def test_the_advice_fits_the_plugins_failure(user: dict[str, Any], word: str, api: Api, tmp_path: Path) -> None:
+    path = kubeconfig(tmp_path, api.url, user)
+    with asking(KubernetesOptions(kubeconfig=path)) as ask, pytest.raises(AccessError) as caught:
+        ask(lambda cluster: cluster.get(NODE))
+    golden.check(caught.value.fix, word)
 
 
 @pytest.mark.parametrize(

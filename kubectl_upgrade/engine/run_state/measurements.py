@@ -16,6 +16,7 @@ Reason: TypeAlias = Literal[
     "between applies",
     "client interrupted",
     "client suspended",
+    "login failed",
     "not recorded yet",
     "probe not running",
 ]
@@ -131,11 +132,9 @@ class Measurements:
     def unmeasured(self) -> list[Unmeasured]:
         """The periods without figures, from the run's first step until its last or until it was aborted."""
         found = [part for since, until in self._gaps() for part in self._split(since, until)]
-        found += (
-            Unmeasured(since=datetime.fromisoformat(one["since"]), seconds=one["seconds"], reason="client suspended")
-            for total in self.totals
-            for one in total.suspended
-        )
+        for total in self.totals:
+            found += (_unmeasured(period, "client suspended") for period in total.suspended)
+            found += (_unmeasured(period, "login failed") for period in total.without_login)
         return sorted(found, key=lambda one: one.since)
 
     def _gaps(self) -> Iterator[tuple[datetime, datetime]]:
@@ -166,3 +165,7 @@ class Measurements:
             seconds = (min(end, until) - max(begin, since)).total_seconds()
             if seconds > 0:
                 yield Unmeasured(since=max(begin, since), seconds=round(seconds, 3), reason=reason)
+
+
+def _unmeasured(period: journal_event.Period, reason: Reason) -> Unmeasured:
+    return Unmeasured(since=datetime.fromisoformat(period["since"]), seconds=period["seconds"], reason=reason)

@@ -13,6 +13,7 @@ from kubectl_upgrade.model.errors import (
     ConflictError,
     NodeUnreachableError,
     NotFoundError,
+    RenewalError,
     StepError,
 )
 from kubectl_upgrade.world import Clock
@@ -65,11 +66,12 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
     good, enough = 0, 1 if conclusive else at_first
     last, answered, suspended = "no response", clock.monotonic(), 0.0
     while good < enough:
-        asked = clock.monotonic()
+        asked, fix = clock.monotonic(), GENERAL_FIX
         try:
             missing = await condition()
         except AccessError as error:
             missing = error.message
+            fix = error.fix if isinstance(error, RenewalError) else fix
         gap, answered = clock.monotonic() - answered, clock.monotonic()
         suspended = suspended or (gap if gap > _SUSPENDED_SECONDS else 0.0)
         if missing is None:
@@ -78,10 +80,8 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
             good, enough, last = 0, 1 if conclusive else GOOD_ANSWERS, missing
             on_failure(missing)
             if answered >= end + suspended:
-                raise StepError(
-                    f"timed out after {limit_seconds:g} s waiting for {what}: {last}",
-                    fix=GENERAL_FIX,
-                ).with_awaited(Awaited())
+                message = f"timed out after {limit_seconds:g} s waiting for {what}: {last}"
+                raise StepError(message, fix).with_awaited(Awaited())
         if not good:
             await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
         elif good < enough:
