@@ -69,7 +69,8 @@ class TryPod(Step):
     """Create a `pause` pod that can only run on this node, and require everything that worked in take-pod-baseline:
     kube-scheduler places the pod, and it gets an IP address, reaches the `kubernetes` Service and resolves that
     Service's name. The pod tolerates the cordon and the taints that the node had before its upgrade, but no new ones.
-    No image is pulled. Until a worker of the pool has passed, a failure stops the run regardless of `maxFailures`.
+    No image is pulled. A kube-proxy that was healthy then must be healthy again. Until a worker of the pool has passed,
+    a failure stops the run regardless of `maxFailures`.
     """
 
     timeout_seconds: Seconds = field(default=180, metadata=SHOWN)

@@ -47,7 +47,20 @@ CURL = r"""#!/bin/sh
 for url; do :; done
 echo "$*" >>/requests
 answer() { printf '%s\n%s' "$1" "${2:-200}"; }
+refuse() { echo "curl: ($1) $2" >&2 && exit "$1"; }
 case $url in
+    http://127.0.0.1:102*) [ ! -e /is/no-proxy ] || refuse 7 'Failed to connect' ;;
+esac
+case $url in
+    *:10256/*)
+        [ ! -e /is/proxy-unhealthy ] || refuse 22 'The requested URL returned error: 503'
+        [ "${url##*/}" = livez ] || [ ! -e /is/node-deleted ] || refuse 22 'The requested URL returned error: 503' ;;
+    *:10249/metrics)
+        [ ! -e /is/no-metrics ] || refuse 7 'Failed to connect'
+        for series in queued_timestamp_seconds@IPv4 queued_timestamp_seconds@IPv6 timestamp_seconds@IPv4 \
+            $([ -e /is/no-ipv6-rules ] || echo timestamp_seconds@IPv6); do
+            echo "kubeproxy_sync_proxy_rules_last_${series%@*}{ip_family=\"${series#*@}\"} 1.79e+09"
+        done ;;
     */livez)
         ip -o address | grep -q 10.244.0.7 || exit 99
         [ "$(cat /slept 2>/dev/null || echo 0)" -ge "$(cat /is/no-service-until 2>/dev/null || echo 0)" ] && exit 0
@@ -150,6 +163,55 @@ def test_lost_connectivity_fails(healthy: Machine, fault: str, said: str) -> Non
 def test_kube_proxy_may_need_a_moment(healthy: Machine) -> None:
     healthy.must("echo $(($(cat /slept) + 40)) >/is/no-service-until")
     assert try_pod(healthy) == Result(0, ALL_PASSED)
+
+
+def waited(worker: Machine) -> int:
+    return int(worker.must("cat /slept 2>/dev/null || echo 0"))
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        "touch /is/proxy-unhealthy",
+        "touch /is/no-proxy",
+        # a kube-proxy that has just started does not report that it cannot write its rules until a Service changes
+        "touch /is/no-ipv6-rules",
+    ],
+    ids=["unhealthy", "gone", "not-yet-unhealthy"],
+)
+def test_a_kube_proxy_that_was_healthy_must_be_so_again(healthy: Machine, fault: str) -> None:
+    healthy.must(fault)
+    failed = try_pod(healthy)
+    assert failed.code == 1
+    golden.check(failed.text.splitlines()[0], "kube-proxy")
+    healthy.must(failed.text.rpartition("sudo ")[2])
+    assert try_pod(healthy).code == 0
+
+
+def test_kube_proxy_is_compared_even_if_no_pod_can_start(worker: Machine) -> None:
+    assert worker.act("take-pod-baseline", "skipped", "denied").code == 0
+    worker.must("touch /is/proxy-unhealthy")
+    assert worker.act("try-pod", "60", "skipped").code == 1
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("touch /is/proxy-unhealthy", "true"),
+        ("touch /is/no-proxy", "true"),
+        ("touch /is/no-ipv6-rules", "true"),
+        ("true", "touch /is/node-deleted"),
+        ("true", "touch /is/no-metrics"),
+        ("true", f"sed -i /kube-proxy/d {KEEP}/pod-baseline; touch /is/no-proxy"),
+    ],
+    ids=["was-unhealthy", "absent-or-bound-elsewhere", "never-synced", "node-deleted", "no-metrics", "older-baseline"],
+)
+def test_kube_proxy_neither_stops_nor_delays_the_run_without_a_regression(worker, before, after) -> None:
+    worker.must(before)
+    assert worker.act(*BASELINE) == Result(0, ALL_PASSED)
+    worker.must(after)
+    began = waited(worker)
+    assert (try_pod(worker), waited(worker)) == (Result(0, ALL_PASSED), began)
 
 
 def test_names_are_left_out_while_dns_has_no_ready_pod(healthy: Machine) -> None:

@@ -19,12 +19,13 @@ keeps_working() {
 
 # no_pod WHY
 no_pod() {
-    echo "pod $1" | save_state pod-baseline || exit 1
+    printf 'pod %s\nkube-proxy %s\n' "$1" "$ip_families" | save_state pod-baseline || exit 1
     passed_baseline pod
     exit 0
 }
 
 check_argument OUTCOME "${1-}" 'pod|skipped'
+ip_families=$(kube_proxy_is_healthy 0 && ip_families_with last)
 if [ "$1" != pod ]; then
     shift && no_pod "$*"
 fi
@@ -44,6 +45,7 @@ pod ok
 service $service
 service-address $service_address
 dns $dns
+kube-proxy $ip_families
 namespace $namespace
 taints $*
 END

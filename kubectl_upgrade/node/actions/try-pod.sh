@@ -26,7 +26,7 @@ not_tried() {
 
 # regression WHAT WHERE_TO_LOOK
 regression() {
-    fail "a test pod $1, which worked on this node before the run: $why" \
+    fail "$1, which worked on this node before the run: $why" \
         "check $2, then apply again. To continue without the test on this node, run there: sudo rm $baseline"
 }
 
@@ -41,6 +41,10 @@ if [ ! -e "$baseline" ]; then
     not_tried pod "this node has no baseline"
     exit 0
 fi
+ip_families=$(in_baseline kube-proxy)
+if [ -n "$ip_families" ] && ! retry_for_exactly "$1" 1 kube_proxy_is_healthy "$ip_families"; then
+    regression "kube-proxy fails its health check" "the log of the kube-proxy pod on this node"
+fi
 passed_baseline pod || exit 0
 case $2 in
     skipped)
@@ -50,21 +54,21 @@ case $2 in
         ;;
     unschedulable)
         why="kube-scheduler does not place it here"
-        regression "is not scheduled" "the node's taints, conditions and allocatable pods (kubectl describe node)"
+        regression "a test pod is not scheduled" "the node's taints, conditions and allocatable pods (kubectl describe node)"
         ;;
 esac
 pod_uid=$3
-await_pod "$1" || regression "does not start" "the CNI plugin and the container runtime on this node (journalctl -u kubelet)"
+await_pod "$(seconds_left)" || regression "a test pod does not start" "the node's CNI plugin and container runtime (journalctl -u kubelet)"
 service='' dns=''
 if passed_baseline service; then
     retry_for_exactly "$(seconds_left)" 0.2 reaches_service "$(in_baseline service-address)" ||
-        regression "cannot reach the Service kubernetes" "the pods of kube-proxy and of the CNI plugin on this node"
+        regression "a test pod cannot reach the Service kubernetes" "the pods of kube-proxy and of the CNI plugin on this node"
     service=ok
 fi
 if passed_baseline dns; then
     if ! retry_for_exactly "$(seconds_left)" 0.2 dns_is_decided; then
         why=$unresolved
-        regression "cannot resolve a name" "CoreDNS, the kubelet's clusterDNS, and traffic from this node to pods on others"
+        regression "a test pod cannot resolve a name" "CoreDNS, the kubelet's clusterDNS, and traffic from this node to pods on others"
     fi
     [ "$dns" = ok ] || not_tried dns "the cluster's DNS has no Ready pod at the moment"
 fi

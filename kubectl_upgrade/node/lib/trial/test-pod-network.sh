@@ -5,6 +5,7 @@ include kubelet-api test-pod
 
 # One line for each part of the test: `pod`, `service` or `dns`, then `ok` or why it failed. If the pod has started, also
 # `service-address HOST:PORT`, its `namespace`, and the IDs of the node's `taints`. The fact pod-test reads this file too.
+# If kube-proxy was healthy, the line `kube-proxy` has the number of IP families that it had synced.
 baseline=$UPGRADE_CP_KEEP/pod-baseline
 
 in_pod_network() {
@@ -82,6 +83,23 @@ dns_has_no_ready_pod() {
         fi
     done
     return 1
+}
+
+ask_kube_proxy() {
+    curl -q --silent --show-error --fail --noproxy '*' --max-time "$((2 * SLOWNESS))" "http://127.0.0.1:$1" </dev/null
+}
+
+# ip_families_with last|last_queued: print for how many IP families kube-proxy has completed or queued a sync. 0 without metrics.
+ip_families_with() {
+    ask_kube_proxy 10249/metrics 2>/dev/null | grep -c "^kubeproxy_sync_proxy_rules_$1_timestamp_seconds\S* [1-9]"
+}
+
+# kube_proxy_is_healthy FAMILIES: a new kube-proxy passes /livez even if it cannot write any rules, so it must also have synced
+# this many IP families, or all that it has. /healthz would fail while the Node is being deleted. On failure, `why` has the reason.
+kube_proxy_is_healthy() {
+    why=$(ask_kube_proxy 10256/livez 2>&1 >/dev/null) || return 1
+    why="its metrics show an IP family whose rules it has never written"
+    [ "$(ip_families_with last)" -ge "$1" ] || [ "$(ip_families_with last)" -ge "$(ip_families_with last_queued)" ]
 }
 
 # in_baseline KEY: print the rest of its line.
