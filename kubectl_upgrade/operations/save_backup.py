@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
 from kubectl_upgrade.engine.handlers.backups import download_backup
+from kubectl_upgrade.engine.remote.actions import WorkEndedError
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
-from kubectl_upgrade.engine.remote.member_health import read_member_health
-from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited
+from kubectl_upgrade.engine.remote.member_health import MemberHealth, read_member_health
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited, until
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import probe_nodes, read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
-from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StoppedError, UpgradeError
+from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.nodes import NodeObject
@@ -33,6 +34,8 @@ from kubectl_upgrade.world import Cluster, Machine, World
 from kubectl_upgrade.world.backup_directory import BackupDirectory
 from kubectl_upgrade.world.backup_rotation import rotated_copy
 from kubectl_upgrade.world.pending import track_wait
+
+_RECOVERY_SECONDS = 120
 
 
 @dataclass(slots=True)
@@ -133,12 +136,12 @@ class OnDemandBackup:
             machine = Machine(node.name, node.internal_ip)
             self._opened[node.name] = await open_node(self.world, machine, source.ca_hash, self.stop, self._guard)
 
-    async def _best_first(self) -> list[OpenNode]:
-        """Unhealthy nodes come last, because their backups may hang. Followers precede etcd's leader."""
-        if len(self._opened) <= 1:
-            return list(self._opened.values())
+    async def _health(self) -> dict[str, MemberHealth]:
         machines = [opened.machine for opened in self._opened.values()]
-        health = await read_member_health(self.world.nodes, self.world.clock, machines)
+        return await read_member_health(self.world.nodes, self.world.clock, machines)
+
+    def _best_first(self, health: Mapping[str, MemberHealth]) -> list[OpenNode]:
+        """Unhealthy nodes come last, because their backups may hang. Followers precede etcd's leader."""
 
         def rank(name: str) -> tuple[bool, int, bool, str]:
             return not health[name].reachable, len(health[name].problems), health[name].is_leader, name
@@ -147,13 +150,34 @@ class OnDemandBackup:
 
     async def _back_up_all(self, source: _Source) -> None:
         action = on_demand_backup(source.version, self.id, self.keep)
-        for opened in await self._best_first():
+        before = await self._health()
+        for opened in self._best_first(before):
             await self._back_up(opened, action, "save")
-        if self._guard.gave_up and not self.stop.reason and not any(one.saved for one in self.results.values()):
-            opened = replace((await self._best_first())[0], guard=None)
-            self._progress(opened.machine.name, "no node has saved the backup, so taking it even if the API slows down")
-            self.results[opened.machine.name].unwatched = True
-            await self._back_up(opened, replace(action, args=(*action.args, "unwatched")), "save-unwatched")
+        if self._guard.gave_up and not any(result.saved for result in self.results.values()):
+            try:
+                await self._back_up_unwatched(action, before)
+            except (StepError, StoppedError) as error:
+                self.notify(f"no backup is taken as a last resort: {error.message}")
+
+    async def _back_up_unwatched(self, action: Action, before: Mapping[str, MemberHealth]) -> None:
+        """The last resort may take its member down, so every member must first be as healthy as it was."""
+        health = dict(before)
+
+        async def new_problem() -> str | None:
+            self._require_no_stop()
+            health.update(await self._health())
+            return next(filter(None, (health[name].new_problem(before[name]) for name in before)), None)
+
+        what = "every control plane to be as healthy as before the backup"
+        with track_wait(f"waiting for {what}", _RECOVERY_SECONDS, routine=True):
+            await until(self.world.clock, what, _RECOVERY_SECONDS, new_problem, every_seconds=3)
+        opened = replace(self._best_first(health)[0], guard=None)
+        self._progress(opened.machine.name, "no node has saved the backup, so taking it even if the API slows down")
+        result = self.results[opened.machine.name]
+        result.unwatched = True
+        if not isinstance(result.error, WorkEndedError):  # its error says that the backup was not started
+            result.error = StepError(self._guard.gave_up)
+        await self._back_up(opened, replace(action, args=(*action.args, "unwatched")), "save-unwatched")
 
     async def _back_up(self, opened: OpenNode, action: Action, stage: str) -> None:
         node = opened.machine.name

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime, timedelta
 
 from kubectl_upgrade.simulation.api import SimulatedApi
@@ -38,10 +39,12 @@ class VirtualClock:
     """The virtual time of the loop."""
 
     def __init__(self, client: Client) -> None:
-        self._client = client
+        self._client, self._last_read = client, 0.0
 
     def monotonic(self) -> float:
-        return asyncio.get_running_loop().time()
+        with suppress(RuntimeError):  # the time stands still after a command's loop has ended
+            self._last_read = asyncio.get_running_loop().time()
+        return self._last_read
 
     def now(self) -> datetime:
         return self._client.cluster.epoch + timedelta(seconds=self._client.cluster.now)

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
@@ -72,9 +73,9 @@ def errors_of(preparation):
     return {name: node.error for name, node in preparation.found.items() if node.error}
 
 
-async def save_backup(operator):
-    stop = Stop(command="backups save")
-    await save(OnDemandBackup(world=operator.world(), keep=5, copy_to=None, stop=stop, notify=print), Output.TEXT)
+async def save_backup(operator, world=None):
+    world, stop = world or operator.world(), Stop(command="backups save")
+    await save(OnDemandBackup(world=world, keep=5, copy_to=None, stop=stop, notify=print), Output.TEXT)
 
 
 @pytest.mark.repeated
@@ -266,6 +267,45 @@ async def test_a_cluster_that_ends_its_backups_gets_one_on_a_follower(operator):
     assert operator.model.nodes["cp2"].backups
 
 
+@pytest.mark.parametrize(("seconds", "last_resorts"), [(3600, 0), pytest.param(380, 1, marks=pytest.mark.slow)])
+async def test_the_last_resort_waits_for_a_member_that_the_first_backup_took_down(operator, seconds, last_resorts):
+    model = operator.model
+    model.faults.delays[BACKUP] = 30
+    model.faults.add(replace(ends(BACKUP, 1), moment="after"))
+    task, node = await until_running(model, BACKUP, save_backup(operator))
+    stop_etcd(model, node.name, seconds)
+    back = model.now + seconds
+    with pytest.raises(StepError):
+        await task
+    assert [later.started > back for later in runs_of(model, BACKUP)[1:]] == [True] * last_resorts
+
+
+async def test_a_member_that_was_already_down_does_not_prevent_the_last_resort(operator):
+    stop_etcd(operator.model, "cp3", 3600)
+    await asyncio.sleep(60)
+    operator.model.faults.add(ends(BACKUP, 2))
+    with pytest.raises(StepError):
+        await save_backup(operator)
+    assert operator.model.nodes["cp2"].backups
+
+
+async def test_a_last_resort_on_another_node_is_not_reported_as_not_started(operator):
+    operator.model.faults.delays[BACKUP] = 30
+    operator.model.faults.add(replace(ends(BACKUP, 2), moment="after"))
+    task, node = await until_running(operator.model, BACKUP, save_backup(operator))
+    operator.model.leader = node.name
+    with golden.raises(StepError, "cp1"):
+        await task
+    assert nodes_of(operator.model, BACKUP) == ["cp2", "cp2", "cp1"]
+
+
+def test_backups_are_listed_in_the_simulation(monkeypatch):
+    with connected_to(sample(1, 0), monkeypatch):
+        name = json.loads(run_program("backups", "save", "-o", "json").stdout)["name"]
+        listed = run_program("backups")
+    assert (listed.returncode, name in listed.stdout) == (0, True)
+
+
 async def test_one_backup_is_enough_if_it_has_harmed_its_member(operator):
     operator.model.faults.delays[BACKUP] = 30
     task, node = await until_running(operator.model, BACKUP, save_backup(operator))
@@ -273,6 +313,54 @@ async def test_one_backup_is_enough_if_it_has_harmed_its_member(operator):
     with pytest.raises(StepError):
         await task
     assert nodes_of(operator.model, BACKUP) == [node.name]
+
+
+async def test_the_next_backup_waits_for_an_api_server_whose_etcd_is_healthy(operator):
+    model = operator.model
+    model.faults.delays[BACKUP] = 10
+    task, node = await until_running(model, BACKUP, save_backup(operator))
+    model.spawn(replace_static_pod(model, node, "kube-apiserver", down=100))
+    back = model.now + 100
+    await task
+    assert [later.started > back for later in runs_of(model, BACKUP)[1:]] == [True, True]
+
+
+@dataclass
+class WithoutLeader:
+    """While `is_cut_off()`, a member responds, but knows no leader. Its API server uses the other members."""
+
+    nodes: object
+    is_cut_off: object
+
+    def __getattr__(self, name):
+        return getattr(self.nodes, name)
+
+    async def probe(self, machine, facts):
+        outputs = dict(await self.nodes.probe(machine, facts))
+        if "etcd" in outputs and self.is_cut_off():
+            text = re.sub(r'"leader": ?\d+', '"leader":0', outputs["etcd"].text)
+            outputs["etcd"] = replace(outputs["etcd"], text=text)
+        return outputs
+
+
+async def test_the_next_backup_waits_for_a_member_without_a_leader(operator):
+    model, world = operator.model, operator.world()
+    back = model.now + 100
+    nodes = WithoutLeader(world.nodes, lambda: runs_of(model, BACKUP) and model.now < back)
+    await save_backup(operator, replace(world, nodes=nodes))
+    assert [later.started > back for later in runs_of(model, BACKUP)[1:]] == [True, True]
+
+
+async def test_a_relapse_restarts_the_time_that_a_node_must_be_healthy(operator):
+    model = operator.model
+    model.faults.delays[BACKUP] = 10
+    model.faults.add(replace(ends(BACKUP, 1), moment="after"))
+    task, node = await until_running(model, BACKUP, save_backup(operator))
+    await asyncio.sleep(28)  # the backup has ended, and the node is about halfway through its healthy period
+    stop_etcd(model, node.name, 10)
+    back = model.now + 10
+    await task
+    assert runs_of(model, BACKUP)[1].started > back + 25
 
 
 async def test_a_sick_member_is_backed_up_last(operator):
