@@ -8,10 +8,12 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, ApiError, StepError
 from kubectl_upgrade.operations.status import NodeStatus, Status, status_of
+from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.api import SimulatedApi
 from kubectl_upgrade.simulation.client import Client
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import cut_ssh
+from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
@@ -110,3 +112,12 @@ async def test_status_works_without_an_api_server(operator: Operator) -> None:
         cut_ssh(operator.model, operator.model.nodes[name], 3600)
     with golden.raises(AccessError):
         await status_of(other, plan)
+
+
+async def test_status_suggests_only_the_file_of_the_runs_own_plan() -> None:
+    operator = Operator(sample(1, 0))
+    plan, other = await operator.plan(), await operator.plan(options=Options(one_restart=False))
+    await operator.plan_and_crash(Fault(kind="client-kill", call="nodes.start"), plan)
+    world = simulated_world(operator.model)
+    assert "own.yaml" in (await status_of(world, plan, file="own.yaml")).next
+    assert "other.yaml" not in (await status_of(world, other, file="other.yaml")).next

@@ -8,7 +8,7 @@ import pytest
 
 from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.run import Limits
-from kubectl_upgrade.model.errors import PlanError, PreflightError, StoppedError, UsageError
+from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade
@@ -105,6 +105,18 @@ async def test_a_collected_image_is_uploaded_again_before_the_drain(directory):
     when_step_ends(operator, "w1", "unmark-node", collect)
     await operator.apply(await operator.plan(options=options()))
     assert not operator.model.nodes["w2"].collected_images
+
+
+async def test_a_failed_download_is_retried_with_the_files_that_the_node_has_lost(directory):
+    operator = replace(carrying(directory), limits=Limits(pause_after="prepare"))
+    plan, node = await operator.plan(options=options()), operator.model.nodes["cp1"]
+    operator.model.faults.add(Fault(kind="action-fails", node="cp1", action="apt-fetch-packages"))
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    node.uploads.remove(KUBEADM)
+    with pytest.raises(StoppedError):
+        await operator.apply(plan)
+    assert KUBEADM in node.uploads
 
 
 def link_elsewhere(path):

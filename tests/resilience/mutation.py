@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from bench.figures import print_error, print_figure
+from tests.resilience import removed_rules
 
 MUTMUT = Path(sys.executable).with_name("mutmut")
 MUTANTS = Path("mutants")
@@ -35,7 +36,7 @@ def main() -> int:
         shutil.rmtree(MUTANTS)
     subprocess.run([MUTMUT, "run"], check=False)
     subprocess.run([MUTMUT, "export-cicd-stats"], check=True)
-    return judge(json.loads((MUTANTS / "mutmut-cicd-stats.json").read_text()))
+    return max(judge(json.loads((MUTANTS / "mutmut-cicd-stats.json").read_text())), removed_rules.main())
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import pytest
 
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
-from tests.resilience import busy, chaos, crash_matrix, journal, lives, mutation, races
+from tests.resilience import busy, chaos, crash_matrix, journal, lives, mutation, races, removed_rules
 from tests.resilience.branches import CAN_BRANCH
 from tests.resilience.busy import judge, mutants
 from tests.resilience.world import cluster, difference
@@ -110,8 +110,8 @@ def test_the_judge_of_busy_clusters_imports_nothing_but_the_standard_library():
     assert set(imports) <= sys.stdlib_module_names
 
 
-@pytest.mark.parametrize("mutant", mutants.MUTANTS, ids=lambda one: one.name)
-def test_each_weakened_excuse_still_matches_the_code(mutant):
+@pytest.mark.parametrize("mutant", [*mutants.MUTANTS, *removed_rules.MUTANTS], ids=lambda one: one.name)
+def test_each_weakened_rule_still_matches_the_code(mutant):
     original = mutant.function.__code__
     with mutants.weakened(mutant):
         assert mutant.function.__code__ is not original

@@ -40,7 +40,7 @@ class Mutant(NamedTuple):
     harm: Callable | None = None
     """the harm that could abuse the weakened excuse"""
     test: str = ""
-    """a test of tests/model/test_regressions.py, for when no seed notices"""
+    """the ID of a test, for when no seed notices"""
 
 
 MUTANTS = (
@@ -94,7 +94,7 @@ MUTANTS = (
         untried_revisions,
         "workload.name in scope.surged or ",
         "",
-        test="test_a_rollout_that_the_run_has_started_itself_is_no_excuse",
+        test="tests/model/test_regressions.py::test_a_rollout_that_the_run_has_started_itself_is_no_excuse",
     ),
     Mutant(
         "restart-shifts-blame",
@@ -213,7 +213,7 @@ def noticing_test(mutant):
     """The mutant's test, if it fails only with the mutant."""
     if not mutant.test:
         return ""
-    words = [f"tests/model/test_regressions.py::{mutant.test}"]
+    words = [mutant.test]
     with redirect_stdout(StringIO()):
         with weakened(mutant):
             fails = pytest.main(words) == pytest.ExitCode.TESTS_FAILED
