@@ -1,46 +1,61 @@
 # Translate registry.mirrors and registry.configs.*.tls of the running containerd into hosts.toml files. CRI does not start if either
-# is combined with config_path, so all registries have to move at once. These functions read the settings `old`.
+# is combined with config_path, so all registries have to move at once. These functions read the running containerd's settings
+# from $scratch/old, in lines such as `cri.registry.mirrors.docker.io.endpoint<tab>URL, URL`.
 
 include containerd-config container-runtime
 
-# _with_registries AWK [UNUSED]: run this code with `names[1..count]`, the registries; `endpoint[NAME, 1..endpoints[NAME]]`, the URLs that
-# containerd tries (registryEndpoints in its image_pull.go); and `has_tls[HOST]` and `tls[HOST, FIELD]`. UNUSED lists the hosts
-# whose TLS settings are left out, because in a hosts.toml they would make containerd 2 try HTTPS first.
+# _with_registries REPORT [UNUSED]: read the registries, then run REPORT, which is awk code with an END rule. UNUSED lists the hosts
+# whose TLS settings are left out, because in a hosts.toml they would make containerd 2 try HTTPS first. REPORT can read:
+#   names[1..count]                      the registries
+#   endpoint[NAME, 1..endpoints[NAME]]   the URLs that containerd tries, in order (registryEndpoints in its image_pull.go)
+#   has_tls[HOST], tls[HOST, FIELD]      the TLS settings, with quoted values
 _with_registries() {
-    awk -F '\t' -v unused=" ${2-} " '
-        function add(name) { if (!(name in known)) names[known[name] = ++count] = name }
+    local report="$1" unused="${2-}"
+    awk -F '\t' -v unused=" $unused " '
+        function add_registry(name) {
+            if (!(name in known)) names[++count] = name
+            known[name] = 1
+        }
         function host_of(url) { sub(/^[a-z]+:\/\//, "", url); sub(/\/.*/, "", url); sub(/.*@/, "", url); return url }
         function with_scheme(url) {
-            return url ~ /:\/\// ? url : (url ~ /^(localhost|127\.[0-9.]+|\[::1\])(:|\/|$)/ ? "http://" : "https://") url
+            if (url ~ /:\/\//) return url
+            return (url ~ /^(localhost|127\.[0-9.]+|\[::1\])(:|\/|$)/ ? "http://" : "https://") url
         }
-        function find_endpoints(name,    urls, total, i, has_own) {
+        # first the mirrors, then the registry itself unless it is one of them
+        function find_endpoints(name,    urls, total, i, is_own_mirror) {
             total = split((name in mirrors) ? mirrors[name] : mirrors["*"], urls, /, */)
             for (i = 1; i <= total; i++) {
                 endpoint[name, i] = with_scheme(urls[i])
-                mirrored[host_of(urls[i]), endpoint[name, i] ~ /^https:/ ? "https" : "http"]
-                if (host_of(urls[i]) == name) has_own = 1
+                mirrored[host_of(urls[i]), endpoint[name, i] ~ /^https:/ ? "https" : "http"] = 1
+                if (host_of(urls[i]) == name) is_own_mirror = 1
             }
-            if (!has_own && name != "*") endpoint[name, ++total] = with_scheme(name == "docker.io" ? "registry-1.docker.io" : name)
+            if (!is_own_mirror && name != "*") endpoint[name, ++total] = with_scheme(name == "docker.io" ? "registry-1.docker.io" : name)
             endpoints[name] = total
         }
         function is_plain_http(host) {
             return !((host, "https") in mirrored) && ((host, "http") in mirrored || with_scheme(host) ~ /^http:/)
         }
-        sub(/^cri\.registry\.mirrors\./, "", $1) && sub(/\.endpoint$/, "", $1) { add($1); mirrors[$1] = $2 }
-        # containerd looks these up by host, so a key with a scheme or a wildcard has no effect
-        sub(/^cri\.registry\.configs\./, "", $1) && $1 !~ /[*\/]/ && match($1, /\.tls\.[a-z_]+$/) {
-            host = substr($1, 1, RSTART - 1)
-            if (index(unused, " " host " ")) next
-            add(host)
-            if (host == "registry-1.docker.io") add("docker.io")
-            has_tls[host]
-            tls[host, substr($1, RSTART + 5)] = "\"" $2 "\""
+        function without(pattern, text) { gsub(pattern, "", text); return text }
+        $1 ~ /^cri\.registry\.mirrors\..*\.endpoint$/ {
+            name = without("^cri.registry.mirrors.|[.]endpoint$", $1)
+            add_registry(name)
+            mirrors[name] = $2
+        }
+        $1 ~ /^cri\.registry\.configs\..*\.tls\.[a-z_]+$/ {
+            host = without("^cri.registry.configs.|[.]tls[.][a-z_]+$", $1)
+            field = without("^.*[.]", $1)
+            # containerd looks these up by host, so a key with a scheme or a wildcard has no effect
+            if (host ~ /[*\/]/ || index(unused, " " host " ")) next
+            add_registry(host)
+            if (host == "registry-1.docker.io") add_registry("docker.io")
+            has_tls[host] = 1
+            tls[host, field] = "\"" $2 "\""
         }
         END { for (n = 1; n <= count; n++) find_endpoints(names[n]) }
-    '"$1" "$scratch/old"
+    '"$report" "$scratch/old"
 }
 
-# _tls_use SCHEME HOST: an HTTP registry uses its TLS settings only if it redirects to HTTPS, or names a token server there.
+# _tls_use SCHEME HOST: print `used`, `unused` or `unknown`. Over HTTP, only a redirect to HTTPS or a token server there uses TLS.
 _tls_use() (
     if [ "$1" != http ]; then
         echo used
@@ -83,13 +98,13 @@ hosts_file_advice() {
         END {
             for (n = 1; n <= count; n++) {
                 name = names[n]
-                last = endpoints[name]
+                hosts = (name == "*" ? endpoints[name] : endpoints[name] - 1)
                 lines = ""
-                # containerd tries the server after all hosts
-                if (name != "*") describe("server = %s", endpoint[name, last--])
-                for (i = 1; i <= last; i++) describe("[host.%s]", endpoint[name, i])
+                # containerd tries the server after all hosts, so that is the last endpoint
+                if (name != "*") describe("server = %s", endpoint[name, endpoints[name]])
+                for (i = 1; i <= hosts; i++) describe("[host.%s]", endpoint[name, i])
                 # 1.6 rejects a file without this table
-                if (!last) line("[host]")
+                if (!hosts) line("[host]")
                 print (name == "*" ? "the default mirror" : "the registry " name) \
                     " needs a hosts.toml\twrite these lines to /etc/containerd/certs.d/" \
                     (name == "*" ? "_default" : name) "/hosts.toml: " lines
