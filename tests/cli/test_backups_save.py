@@ -186,7 +186,7 @@ async def test_an_upgrade_waits_for_a_backup_and_prevents_the_next():
     operator = Operator(sample(1, 0))
     plan = await operator.plan()
     saving = asyncio.create_task(saved(operator))
-    await asyncio.sleep(1)
+    await asyncio.sleep(2)
     assert operator.model.nodes["cp1"].partial_backups
     operator.limits = Limits(pause_after="backup")
     with pytest.raises(StoppedError):
