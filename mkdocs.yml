@@ -52,6 +52,7 @@ nav:
     - Prepare an upgrade: guides/prepare.md
   - When something goes wrong:
     - Troubleshooting: guides/troubleshooting.md
+    - Take over a run: guides/take-over.md
     - Rollback and backups: guides/rollback.md
     - Disaster recovery: guides/recovery.md
   - Maintenance and automation:

@@ -4,7 +4,7 @@ import re
 import shlex
 from pathlib import Path
 
-_TROUBLESHOOTING = Path(__file__).parents[2] / "docs/guides/troubleshooting.md"
+_TAKE_OVER = Path(__file__).parents[2] / "docs/guides/take-over.md"
 
 
 def printed_commands(message):
@@ -27,6 +27,6 @@ def follow(message, run):
 
 def commands_for_a_lost_plan(run, version):
     """The arguments of each kubectl command in the manual's procedure for a run whose machine is lost."""
-    section = _TROUBLESHOOTING.read_text().partition("### If the plan file is lost")[2].partition("\n#")[0]
+    section = _TAKE_OVER.read_text().partition("## If the plan file is lost")[2].partition("\n#")[0]
     commands = re.findall(r"^ {8}kubectl (?:upgrade-cp )?(.+)", section, re.MULTILINE)
     return [command.replace("VERSION", version).replace("RUN", run).split() for command in commands]
