@@ -1,4 +1,4 @@
-# Takes a backup every night; see rollback.md. Replace IMAGE.
+# Takes a backup every night; see `kubectl upgrade-cp explain guides/rollback`. Replace IMAGE.
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: control-plane-backup}

@@ -1,4 +1,4 @@
-# Applies a plan from a Job in another cluster; see campaigns.md. Replace IMAGE and DIGEST.
+# Applies a plan from a Job in another cluster; see `kubectl upgrade-cp explain guides/campaigns`. Replace IMAGE and DIGEST.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: upgrade-2027-01}

@@ -139,7 +139,8 @@ def _problems(offers: Offers | Unknown, version: Version, family: str) -> Iterat
 _PULL_FIX = "the step pull-images pulls the images before anything changes, and stops the upgrade if that fails"
 _LOGIN_FIX = (
     "configure the login in containerd, because kubeadm does not use the kubelet's, or pull the images on the node "
-    "yourself (see docs/guides/packages.md); otherwise the step pull-images stops the upgrade before anything changes"
+    "yourself (see `kubectl upgrade-cp explain guides/packages/a-registry-that-requires-a-login`); "
+    "otherwise the step pull-images stops the upgrade before anything changes"
 )
 _LIST_FIX = "`kubectl upgrade-cp show --downloads PLAN` lists all images to mirror"
 # all images of one hop

@@ -14,7 +14,7 @@ from kubectl_upgrade.rules import rules_up_to
 from kubectl_upgrade.rules.rule_types import DeprecatedProxyMode
 
 _EDIT = "kubectl -n kube-system edit cm kube-proxy"
-_GUIDE = "docs/guides/ipvs.md"
+_GUIDE = "`kubectl upgrade-cp explain guides/ipvs`"
 
 
 @Check(

@@ -89,7 +89,8 @@ class Offers:
         if self.retired_source:
             return (
                 f"replace the repository in {self.retired_source} with https://pkgs.k8s.io/core:/stable:/{line}/"
-                f"{'deb' if self.cached_by == 'apt' else 'rpm'}/ and its signing key (see docs/guides/packages.md)"
+                f"{'deb' if self.cached_by == 'apt' else 'rpm'}/ and its signing key "
+                "(see `kubectl upgrade-cp explain guides/packages/the-retired-repositories`)"
             )
         if self._newest_incomplete(line):
             return (

@@ -93,5 +93,5 @@ class RepositoryKey:
         """The fix for a key that no repository has extended."""
         return (
             f"copy Release.key of the newest minor version on pkgs.k8s.io to the {self.line} repository of your "
-            f"mirror, or install it on the nodes as {self.keyring} (see docs/guides/packages.md)"
+            f"mirror, or install it on the nodes as {self.keyring} (see `kubectl upgrade-cp explain guides/packages`)"
         )

@@ -63,7 +63,7 @@ def choose_backups(
         raise PreflightError(
             f"cannot roll back from {newest}: not every control plane has a backup of the same earlier version:\n"
             + "\n".join(details),
-            fix=f"{_SUPPORTED}; to recover a broken cluster, see docs/guides/recovery.md",
+            fix=f"{_SUPPORTED}; to recover a broken cluster, see `kubectl upgrade-cp explain guides/recovery`",
         )
     with_objects(chosen, [*chosen])
     return chosen
@@ -99,7 +99,7 @@ def with_objects(chosen: Mapping[str, Backup], nodes: Sequence[str]) -> str:
     raise PreflightError(
         f"cannot roll back: no control plane saved kubeadm's ConfigMaps and add-ons in the backup {first}",
         fix="upgrade to a later patch, which may fix the problem; "
-        "to recover a broken cluster, see docs/guides/recovery.md",
+        "to recover a broken cluster, see `kubectl upgrade-cp explain guides/recovery`",
     )
 
 

@@ -97,7 +97,7 @@ def _require_same_etcd_topology(facts: Facts, backups: Mapping[str, Backup]) -> 
             raise PreflightError(
                 f"cannot roll back: etcd is {now} now, but was {before} when {name} made the backup {backup.name}",
                 fix="upgrade to a later patch, which may fix the problem; "
-                "to restore a snapshot, see docs/guides/recovery.md",
+                "to restore a snapshot, see `kubectl upgrade-cp explain guides/recovery/restore-a-backup`",
             )
 
 
@@ -110,7 +110,7 @@ def _restored_configuration(facts: Facts, node: str) -> KubeadmConfig:
         raise PreflightError(
             f"cannot roll back: could not read the configuration in the backup on {node}: {found.reason}",
             fix="upgrade to a later patch, which may fix the problem; to recover a broken cluster, see "
-            "docs/guides/recovery.md",
+            "`kubectl upgrade-cp explain guides/recovery`",
         )
     endpoint = found.control_plane_endpoint or facts.kubeadm_config.control_plane_endpoint
     return replace(found, control_plane_endpoint=endpoint)

@@ -57,7 +57,7 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
         fix += ", then run systemctl restart kubelet" if not node.etcd or node.etcd.can_start else ""
         yield finding("blocker", "free-space", name, f"the disk is full at {some_of(full)}", fix)
     if services.missing:
-        fix = "restore it from a backup as docs/guides/recovery.md describes"
+        fix = "restore it from a backup; see `kubectl upgrade-cp explain guides/recovery/restore-one-static-pod`"
         yield finding("blocker", "static-pods", name, f"a manifest is missing: {some_of(services.missing)}", fix)
     for ca in node.certificates.authorities:
         if ca.ends < node.certificates.now:

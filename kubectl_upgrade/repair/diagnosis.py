@@ -81,7 +81,7 @@ def _empty_plan(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
         raise PreflightError(
             f"/etc/kubernetes/manifests/kube-apiserver.yaml is missing on {some_of([node.name for node in nodes])}, "
             "or its image has no version",
-            fix="restore the manifest as docs/guides/recovery.md describes, then plan again",
+            fix="restore the manifest, then plan again; see `kubectl upgrade-cp explain guides/recovery`",
         )
     return RepairPlan(
         made_by=MADE_BY,
@@ -164,7 +164,7 @@ def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iter
     for name, one in absent.items():
         reason = _why_absent(survey, one)
         if survey.damaged.intersection(one.machines):
-            fix = "restore its files as docs/guides/recovery.md describes, or switch the machine off"
+            fix = "restore its files (see `kubectl upgrade-cp explain guides/recovery`), or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
         elif survey.listening & one.addresses:
             fix = "its etcd member is running, so restore ssh access to it, or switch the machine off"

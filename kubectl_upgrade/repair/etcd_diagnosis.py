@@ -91,9 +91,8 @@ class EtcdDiagnosis:
         """Restore the backup or file that the operator has chosen."""
         nodes = self.survey.control_planes
         if len(self.members) < len(nodes):
-            self._block(
-                "restore-source", "an external etcd is never changed", "restore it as docs/guides/recovery.md says"
-            )
+            fix = "restore it yourself; see `kubectl upgrade-cp explain guides/recovery/restore-an-external-etcd`"
+            self._block("restore-source", "an external etcd is never changed", fix)
             return None
         for node in nodes:
             if isinstance(node.snapshot, Unknown):
@@ -159,7 +158,8 @@ class EtcdDiagnosis:
         if groups[1:]:
             sides = "; ".join(f"{some_of(names)} at revision {data[names[0]].revision}" for names in groups)
             fix = (
-                "choose the data to keep: save a snapshot of it as docs/guides/recovery.md says, and use --restore PATH"
+                "choose the data to keep: save a snapshot of it, and use --restore PATH; "
+                "see `kubectl upgrade-cp explain guides/recovery/two-etcd-clusters`"
             )
             self._block("etcd-quorum", f"the control planes have the data of different etcd clusters: {sides}", fix)
         return not groups[1:]
@@ -205,7 +205,8 @@ class EtcdDiagnosis:
             if then and now and not 0 <= now.minor - then.minor <= 1:
                 message = f"{source} has the data of {then}, which the API server {now} does not support"
                 fix = (
-                    "choose another backup, or first restore its manifests and kubelets as docs/guides/recovery.md says"
+                    "choose another backup, or first restore its manifests and kubelets; "
+                    "see `kubectl upgrade-cp explain guides/recovery/restore-etckubernetes`"
                 )
                 self.findings.append(finding("blocker", "restore-source", node.name, message, fix))
 

@@ -116,6 +116,6 @@ def wrong_peer_url(survey: Survey, node: NodeState) -> Iterator[PreflightEntry]:
         message = f"etcd's member list has the peer URL {listed.peer_url}, but its manifest has {node.etcd.peer_url}"
         fix = (
             f"if the manifest is right, run `etcdctl member update {listed.id} --peer-urls={node.etcd.peer_url}` "
-            "as docs/guides/recovery.md describes"
+            "(see `kubectl upgrade-cp explain guides/recovery/a-changed-peer-url`)"
         )
         yield finding("warn", "etcd-member", node.name, message, fix)

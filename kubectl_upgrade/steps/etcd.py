@@ -39,8 +39,8 @@ CANCEL_BY_HAND = f"{_ETCDCTL} --endpoints https://127.0.0.1:2379 downgrade cance
 )
 class BackupEtcd(Step):
     """Save a snapshot of etcd, /etc/kubernetes and kubeadm's objects on each control plane's own disk. Any one of these
-    snapshots can restore the cluster (docs/guides/recovery.md), and no Secret is copied off the nodes. The backups stay
-    after the run.
+    snapshots can restore the cluster (see `kubectl upgrade-cp explain guides/recovery`), and no Secret is copied off
+    the nodes. The backups stay after the run.
 
     An external etcd is saved with the API server's credentials. If those may not take a snapshot, or etcd's binaries
     are not available, the step warns and saves the rest.

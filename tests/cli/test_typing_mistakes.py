@@ -70,7 +70,7 @@ def parse(line):
         ("resume", "apply PLAN"),
         ("upgrade apply v1.35.4", "plan -o"),
         ("logs", "runs output"),
-        ("uninstall", "install.md#uninstall"),
+        ("uninstall", "guides/install/uninstall"),
         ("frobnicate", "--help"),
         ("--", "COMMAND"),
     ],

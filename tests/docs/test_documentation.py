@@ -65,7 +65,7 @@ def test_tests_named_in_the_documentation_exist() -> None:
     assert "tests/world/test_payloads.py" in named
 
 
-def test_pages_named_in_messages_and_outside_the_site_exist() -> None:
+def test_pages_named_in_comments_and_outside_the_site_exist() -> None:
     """mkdocs checks only the links within the site."""
     sources = [*ROOT.glob("*.md"), *ROOT.glob("kubectl_upgrade/**/*.py"), *ROOT.glob("kubectl_upgrade/**/*.sh")]
     link = re.compile(r"(?<!/)docs/([\w/-]+\.md)(?:#([\w-]+))?")
@@ -75,7 +75,7 @@ def test_pages_named_in_messages_and_outside_the_site_exist() -> None:
         name = page.relative_to(DOCS).as_posix()
         headings = ["", *re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)]
         existing |= {(name, re.sub(r"[^\w -]", "", one).lower().replace(" ", "-")) for one in headings}
-    assert ("guides/recovery.md", "") in named
+    assert ("reference/output.md", "") in named
     assert named - existing == set()
 
 

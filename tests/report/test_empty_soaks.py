@@ -41,13 +41,13 @@ async def test_two_canaries_need_a_ready_application_pod():
         if pod["metadata"]["namespace"] != "kube-system":
             fail(model, pod)
     (warning,) = empty_soaks(await planned(2, model))
-    golden.check_lines(str(warning), "w1", "w2", "hooks.md")
+    golden.check_lines(str(warning), "w1", "w2", "guides/hooks")
 
 
 async def test_a_pool_of_two_needs_a_hook():
     plan = await planned(2, sample(1, 2))
     (warning,) = empty_soaks(plan)
-    golden.check_lines(str(warning), "w1", "hooks.md")
+    golden.check_lines(str(warning), "w1", "guides/hooks")
     (warning,) = empty_soaks(replace(plan, hops=with_hooks(plan.hops, {"after-uncordon": "sha256:" + "0" * 64})))
     golden.check_lines(str(warning), "after-uncordon")
 

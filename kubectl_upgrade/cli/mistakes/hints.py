@@ -22,7 +22,7 @@ _COMMANDS = {
     "and release its lock, run: kubectl upgrade-cp abort",
     ("undo", "revert", "downgrade"): "to plan a rollback, run: kubectl upgrade-cp rollback -o rollback.yaml",
     ("history", "list"): "to list the runs, run: kubectl upgrade-cp runs",
-    ("uninstall",): "no command does that; docs/guides/install.md#uninstall lists what to delete, also on the nodes",
+    ("uninstall",): "no command does that; `kubectl upgrade-cp explain guides/install/uninstall` lists the steps",
     ("repair", "restore"): f"a repair is planned and applied like an upgrade; start with: {PLAN_REPAIR}",
 }
 _FLAGS = {

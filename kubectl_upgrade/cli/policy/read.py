@@ -25,7 +25,7 @@ from kubectl_upgrade.model.names import POLICY_KIND
 from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND
 
 _SHOWN = 10
-_FIX = "correct the file; docs/reference/policy-file.md describes its fields"
+_FIX = "correct the file; `kubectl upgrade-cp explain reference/policy-file` describes its fields"
 _HEADER = f"a policy begins with the lines `apiVersion: {API_VERSION}` and `kind: {POLICY_KIND}`"
 # Lists that are empty when all their items are commented out. Any other field without a value is a mistake, and an
 # empty `select` would mean all workers.
@@ -90,7 +90,8 @@ def _content(path: Path) -> bytes:
     except OSError as error:
         raise UsageError(
             f"the policy {name_of(path)} cannot be read: {error.strerror}",
-            fix="-f names an existing policy file (see docs/guides/policy.md); -o names the file for the plan",
+            fix="-f names an existing policy file (see `kubectl upgrade-cp explain guides/policy`); "
+            "-o names the file for the plan",
         ) from error
 
 

@@ -202,7 +202,7 @@ save_backup() {
     fi
     if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
         [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" \
-            "see \"External etcd\" in docs/guides/rollback.md, then apply again"
+            "see \`kubectl upgrade-cp explain guides/rollback/external-etcd\`, then apply again"
         rm -f "$partial"/*
         report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
     fi

@@ -36,4 +36,4 @@ def _remedy(stage: Stage, canaries: Sequence[Worker]) -> str:
     # the last worker of a pool is never a canary
     if len(canaries) < _ENOUGH_CANARIES < len(canaries[0].pool.nodes):
         return "use two canaries: --canary 2, or `canary: 2` in a policy"
-    return "a hook can start one there: docs/guides/hooks.md#put-an-application-on-a-canary"
+    return "a hook can start one there; see `kubectl upgrade-cp explain guides/hooks/put-an-application-on-a-canary`"

@@ -35,7 +35,7 @@ _copy_selinux_labels() {
 # A rollback keeps etcd's data, so the restored API server must use the etcd that has them now. The old endpoints of an etcd that was
 # moved may be dead, or worse, serve outdated data.
 _require_same_etcd() {
-    local gone fix="upgrade to a later patch instead, or see docs/guides/recovery.md; this node was not changed"
+    local gone fix="upgrade to a later patch instead, or see \`kubectl upgrade-cp explain guides/recovery\`; this node was not changed"
     if [ -e "$extracted$etcd_manifest" ]; then
         if etcd_is_external; then
             fail "this node's etcd member was removed after the backup" "$fix"

@@ -30,7 +30,7 @@ require_source() {
     local file
     find_source "$1" || fail "$source_error" "correct the package sources on this node, then apply again"
     if [ -z "$source_file" ] && file=$(retired_source); then
-        fix_repository="$file names the retired Kubernetes repository: replace it with pkgs.k8s.io (see docs/guides/packages.md), then plan again"
+        fix_repository="$file names the retired Kubernetes repository: replace it with pkgs.k8s.io (see \`kubectl upgrade-cp explain guides/packages/the-retired-repositories\`), then plan again"
         fix_missing_version=$fix_repository
     elif [ -z "$source_file" ] && file=$(disabled_source); then
         fix_repository="the Kubernetes repository in $file is disabled: unless another one serves Kubernetes, set enabled=1 there, then plan again"
