@@ -90,6 +90,14 @@ def _continue_or_abort(short_run_id: str) -> str:
     )
 
 
+def _remove_mark(facts: Facts, short_run_id: str, revert: str, annotation: str) -> str:
+    """The fix for a setting that a run has left in kubeadm-config. Only a run that has ended needs manual edits."""
+    if any(run == short_run_id for _, run in _fences(facts)):
+        return _continue_or_abort(short_run_id)
+    remove = f"kubectl -n kube-system annotate cm kubeadm-config {annotation}-"
+    return f"if `kubectl upgrade-cp status` does not show that run, {revert}run `{remove}`"
+
+
 def _etcd_pinned(facts: Facts, short_run_id: str) -> Iterator[Finding]:
     tag, pin = facts.kubeadm_config.etcd_image_tag, facts.kubeadm_config.etcd_pin
     if pin.short_run_id in {"", short_run_id}:
@@ -100,9 +108,7 @@ def _etcd_pinned(facts: Facts, short_run_id: str) -> Iterator[Finding]:
         Level.BLOCKER,
         f"etcd.local.imageTag in kubeadm-config is {tag}; run {pin.short_run_id} of upgrade-cp changed it from "
         f"{pin.before} to {pin.set_to} (annotation {ETCD_TAG_ANNOTATION})",
-        fix=f"wait for that run to finish, or abort it: `kubectl upgrade-cp abort --run {pin.short_run_id} PLAN`; if "
-        f"this is all that is left of the run, {revert_tag}run `kubectl -n kube-system annotate cm kubeadm-config "
-        f"{ETCD_TAG_ANNOTATION}-`",
+        fix=_remove_mark(facts, pin.short_run_id, revert_tag, ETCD_TAG_ANNOTATION),
         waivable=False,
     )
 
@@ -111,13 +117,12 @@ def _emulating(facts: Facts, short_run_id: str) -> Iterator[Finding]:
     emulation = facts.kubeadm_config.emulation
     if emulation.short_run_id in {"", short_run_id}:
         return
+    revert = "remove emulated-version (kubectl -n kube-system edit cm kubeadm-config), then "
     yield Finding(
         Level.BLOCKER,
         f"run {emulation.short_run_id} of upgrade-cp has had the control planes emulate {emulation.line} since "
         f"{emulation.since} (annotation {EMULATION_ANNOTATION} on kubeadm-config)",
-        fix=f"continue that run, or abort it: `kubectl upgrade-cp abort --run {emulation.short_run_id} PLAN`; if this "
-        "is all that is left of the run, remove emulated-version (kubectl -n kube-system edit cm "
-        f"kubeadm-config), then run `kubectl -n kube-system annotate cm kubeadm-config {EMULATION_ANNOTATION}-`",
+        fix=_remove_mark(facts, emulation.short_run_id, revert, EMULATION_ANNOTATION),
         waivable=False,
     )
 

@@ -82,7 +82,8 @@ def plan_bytes(path: Path, *, may_be_policy: bool = False) -> bytes:
             fix="check the file's name; `kubectl upgrade-cp plan -o p.yaml` writes a plan",
         ) from error
     if not data.strip() and may_be_policy:
-        raise PlanError(f"{name_of(path)} is empty, so it is neither a plan nor a policy", fix="check what writes it")
+        fix = "write a policy into it, or a plan with `kubectl upgrade-cp plan -o FILE`"
+        raise PlanError(f"{name_of(path)} is empty, so it is neither a plan nor a policy", fix)
     if not data.strip():
         raise PlanError(
             f"{name_of(path)} is empty: did `plan` fail?",

@@ -90,7 +90,7 @@ def test_a_plan_replaces_the_file_and_follows_a_link(tmp_path, capsys):
     file.chmod(0o640)
     link.symlink_to(file)
     plan = load_checked(PLAN.read_bytes(), "p")
-    write_plan(plan, link)
+    write_plan(plan, link, origin=plan.origin)
     text = write(plan)
     assert file.read_text() == text
     assert link.is_symlink()

@@ -395,7 +395,7 @@ async def test_a_tag_left_by_another_run_stops_every_new_one() -> None:
     plan = await _planned(operator)
     entry = next(entry for entry in plan.preflight if entry.check == "no-upgrade-in-process")
     golden.check(entry.message, "0123abcd", "etcd.local.imageTag", "kubeadm-config")
-    assert "abort --run 0123abcd PLAN" in entry.fix
+    assert "abort" not in entry.fix
     golden.check(entry.fix, "-n", "kube-system", "kubeadm-config")
     with golden.raises(PreflightError, "0123abcd"):
         await operator.apply(plan)
