@@ -30,6 +30,7 @@ find_image_mounter() { :; }
 release_images() { :; }
 mount_image() { mount --bind "/images/$(echo "${1##*:}" | cut -d . -f 1,2)" "$2"; }
 """
+_PORTS = {"etcd": 2379, "kube-apiserver": 6443, "kube-controller-manager": 10257, "kube-scheduler": 10259}
 _INIT = {
     "apiVersion": "kubeadm.k8s.io/v1beta4",
     "kind": "InitConfiguration",
@@ -57,9 +58,10 @@ class ControlPlane:
 
     node: Machine
 
-    def configure(self, flags: Mapping[str, str]) -> None:
-        """Set the API server's flags in kubeadm-config, from which the trial renders the new manifest."""
-        patch = json.dumps({"data": {"ClusterConfiguration": yaml.safe_dump(_cluster_configuration(flags))}})
+    def configure(self, flags: Mapping[str, str], **sections: object) -> None:
+        """Set the API server's flags and other sections in kubeadm-config, from which the trial renders manifests."""
+        configuration = _cluster_configuration(flags) | sections
+        patch = json.dumps({"data": {"ClusterConfiguration": yaml.safe_dump(configuration)}})
         self.node.must(f"{KUBECTL} -n kube-system patch configmap kubeadm-config -p {shlex.quote(patch)}")
 
     def write_manifest(self, flags: Mapping[str, str]) -> None:
@@ -71,9 +73,11 @@ class ControlPlane:
         """Run the command of its manifest, as the kubelet would."""
         manifest = yaml.safe_load(self.node.file(f"{MANIFESTS}/{component}.yaml").read_text())
         command = in_container(*manifest["spec"]["containers"][0]["command"])
-        running = f"pgrep -x -r D,R,S {component} >/dev/null"
-        self.node.must(f"pkill -KILL -x {component}; while {running}; do sleep 0.1; done")
+        port = _PORTS[component]
+        listens = f"ss -Hltn sport = {port} | grep -q ."
+        self.node.must(f"pkill -KILL -x {component[:15]}; while {listens}; do sleep 0.1; done")
         self.node.must(f"PATH=/usr/local/bin:/usr/bin {command} >/{component}.log 2>&1 &")
+        self.node.must(f"for _ in $(seq 600); do {listens} && exit; sleep 0.1; done; tail /{component}.log; exit 1")
 
     def await_ready(self) -> None:
         ready = f"curl -sk --noproxy '*' https://{ADDRESS}:6443/readyz | grep -qx ok"
@@ -98,7 +102,7 @@ def _install(node: Machine) -> None:
         node.must(f"mkdir -p /images/{image}/bin && cp {binaries}/kube-[acs]* {binaries}/kubeadm /images/{image}/bin")
     for minor in ("3.6", "3.7"):
         node.must(f"mkdir -p /images/{minor}/bin && cp -L {real_etcd.built(minor)}/* /images/{minor}/bin")
-    node.must("ln -sf /images/v1.36/bin/* /images/3.6/bin/* /usr/local/bin/")
+    node.must("ln -f /images/v1.36/bin/* /images/3.6/bin/* /usr/local/bin/")
     node.must(f"ln -sf {binaries}/kubectl /usr/local/bin/")
     node.program("systemctl", "#!/bin/sh\n")
     write_bundle(node.file("/bundle"))

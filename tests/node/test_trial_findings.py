@@ -10,7 +10,7 @@ from tests.support.node.machine import KEEP
 START = f"""
 UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib
 . $lib/action.sh; include trial-components trial-errors
-trial_dir=/trial; version=v1.37.3; emulated=
+trial_dir=/trial; version=v1.37.3; emulated=; without_trial=--no-trial
 sh -c "${{program:-false}}" &
 echo $! >/trial/$component/pid
 """
@@ -122,3 +122,21 @@ def test_a_variable_that_only_the_kubelet_knows_is_no_wrong_setting(node):
     done = node.run(f'not_tried() {{ echo "$1"; exit 0; }}; component=kube-apiserver; {END}')
     assert done.code == 0, done.text
     golden.check_lines(done.text, "variable", "kubelet")
+
+
+@pytest.mark.parametrize(
+    ("error", "log", "code"),
+    [
+        ("these checks of /readyz fail: informer-sync", "", 0),
+        ("these checks of /readyz fail: kms-providers", "", 1),
+        ("while setting up external-jwt-signer: context deadline exceeded", "", 1),
+        ("error creating storage factory: context deadline exceeded", "remote error: tls: expired certificate", 1),
+        ("", "", 1),
+    ],
+)
+def test_no_control_excuses_a_silent_plugin_or_an_expired_certificate(node, error, log, code):
+    node.write("/trial/kube-apiserver/log", log)
+    control = f"""UPGRADE_CP_PROVEN=' kube-apiserver'; not_tried() {{ exit 0; }}
+        _start_control() {{ _in_control=yes; run_control kube-apiserver '{error}'; }}"""
+    done = node.run(f"component=kube-apiserver; {START} {control}; run_control kube-apiserver '{error}'; exit 1")
+    assert done.code == code, done.text

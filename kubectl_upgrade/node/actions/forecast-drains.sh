@@ -12,7 +12,7 @@ version=$1
 backup=
 emulated=
 new_snapshot=yes
-without_trial="or continue without the forecast"
+without_trial="continue without the forecast"
 # Controllers would mark every node as unreachable, and replace pods that the client replaces.
 components=$(echo "$components" | sed 's/ kube-controller-manager//')
 margin_mib=768 # etcd keeps every revision of the pods that are moved

@@ -17,7 +17,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
-include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot trial-webhooks
+include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot trial-webhooks trial-control
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -69,12 +69,13 @@ fi
 documents=$UPGRADE_CP_KEEP/config-maps-$version
 
 if is_rollback; then new_snapshot=yes; else new_snapshot=; fi
-without_trial="or, to use $version untested, run 'kubectl upgrade-cp abort' and plan again with --no-trial"
+if in_prepare; then retry_with='run prepare again'; fi
+without_trial="use $version untested: ${abort_first}plan again with --no-trial"
 
 # A rollback relies on the trial: nothing else tells what the earlier version could not read.
 not_tried() {
     if is_rollback; then
-        fail "$version cannot be tried on today's data: $1" "correct that, then apply again; $without_trial"
+        fail "$version cannot be tried on today's data: $1" "correct that, then apply again; or $without_trial"
     fi
     report_not_tried "$1"
     exit 0
@@ -83,6 +84,7 @@ not_tried() {
 # Stage 1, on the node: check its capacity, and watch the other stages.
 start_stages() {
     [ -z "$keep_snapshot" ] || share_snapshot
+    find_proven_components
     run_in_namespaces "$@"
 }
 

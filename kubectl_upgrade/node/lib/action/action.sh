@@ -45,6 +45,15 @@ in_repair() {
     case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac
 }
 
+# Does it belong to `prepare`? That has a run ID of zeros (model/names.py).
+in_prepare() {
+    case $UPGRADE_CP_KEEP in */keep-00000000000000000000000000000000) ;; *) return 1 ;; esac
+}
+
+# The start of advice to plan again. `prepare` leaves no run to abort.
+# shellcheck disable=SC2034 # actions use it
+if in_prepare; then abort_first=''; else abort_first="run 'kubectl upgrade-cp abort' and "; fi
+
 # is_older VERSION OTHER: is the first Kubernetes version lower than the second? False if one of them is empty.
 is_older() {
     [ -n "$1" ] && [ -n "$2" ] && [ "$1" != "$2" ] && [ "$(printf '%s\n%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]

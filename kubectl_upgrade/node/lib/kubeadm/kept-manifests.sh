@@ -23,7 +23,7 @@ record_manifests() {
     [ -n "$1" ] || return 0
     { mkdir -p "$kept_manifests/patches" && printf '%s\n' "$1" >"$kept_manifests/names"; } || fail_to_write "$kept_manifests"
     for component in $(edited_components); do
-        [ -f "$manifests/$component.yaml" ] || fail "this node has no $component.yaml" "abort this run, and plan again"
+        [ -f "$manifests/$component.yaml" ] || fail "this node has no $component.yaml" "${abort_first}plan again"
         replacing_patch <"$manifests/$component.yaml" >"$kept_manifests/patches/$component+merge.yaml" ||
             fail_to_write "$kept_manifests"
     done
@@ -48,7 +48,7 @@ patch_manifests() {
     render_into "$1" "$all_patches" "$kept_manifests/rendered"
     for component in $(edited_components); do
         merged=$(merge_edits "$component") ||
-            fail "cannot merge the manual edits into $component.yaml" "abort this run, and plan again"
+            fail "cannot merge the manual edits into $component.yaml" "${abort_first}plan again"
         add_patch "$component" "$(printf '%s\n' "$merged" | replacing_patch)"
     done
 }

@@ -33,15 +33,15 @@ _plain_flags() {
 # joins flags without a value, splits quoted values, and reorders repeated flags. So it sees a plain version of an edited file, and
 # what it changes in that version is then changed in the real file.
 with_plain_flags() {
-    local file="$1$flags_file" runner="$2" plain="$UPGRADE_CP_KEEP/plain-flags.env" before after line code
+    local file="$1$flags_file" runner="$2" plain="$UPGRADE_CP_KEEP/plain-flags.env" before after plain_line code
     shift 2
     before=$(_plain_flags "$file")
-    line="KUBELET_KUBEADM_ARGS=\"$(print_lines "$before" | sed 's/^/--/' | paste -s -d ' ')\""
-    if [ ! -f "$file" ] || [ "$(cat "$file")" = "$line" ]; then
+    plain_line="KUBELET_KUBEADM_ARGS=\"$(print_lines "$before" | sed 's/^/--/' | paste -s -d ' ')\""
+    if [ ! -f "$file" ] || [ "$(cat "$file")" = "$plain_line" ]; then
         "$runner" "$@"
         return
     fi
-    printf '%s\n' "$line" >"$plain" || fail_to_write "$plain"
+    printf '%s\n' "$plain_line" >"$plain" || fail_to_write "$plain"
     # shellcheck disable=SC2016 # the inner shell expands these
     "$runner" unshare --mount --propagation slave /bin/sh -c 'mount --bind "$1" "$2" && shift 2 && exec "$@"' sh "$plain" "$flags_file" "$@"
     code=$?

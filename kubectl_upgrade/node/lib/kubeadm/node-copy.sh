@@ -20,7 +20,7 @@ require_reviewed() {
             *" $component=sha256:$(sha256sum "$new" | cut -d ' ' -f 1) "*) ;;
             *" $component="*)
                 fail "kubeadm would write a $component.yaml that differs from the one in the plan" \
-                    "kubeadm-config, kubeadm or its patches have changed since the plan was made: end this run with 'kubectl upgrade-cp abort', and plan again"
+                    "kubeadm-config, kubeadm or its patches have changed since the plan was made: ${abort_first}plan again"
                 ;;
             *) cp "$manifests/$component.yaml" "$new" ;;
         esac

@@ -2,11 +2,11 @@
 # The action sets the variables that trial-data.sh names, and `without_trial` to advice on how to continue without a trial.
 
 include error-logs image-files static-pod render-manifests node-copy trial-external-etcd trial-components etcd-external
-include trial-data pod-root
+include trial-control trial-data pod-root
 
 # What to type after kubeadm-config is corrected. A reconfiguration needs a new plan, which pins the ConfigMap.
 next_command() {
-    if [ -z "${reviewed-}" ]; then echo "apply again"; else echo "run 'kubectl upgrade-cp abort' and plan again"; fi
+    if [ -z "${reviewed-}" ]; then echo "apply again"; else echo "${abort_first}plan again"; fi
 }
 
 # component_title COMPONENT: print its name and version.
@@ -29,20 +29,21 @@ fail_if_alpha() {
     local alpha
     alpha=$(grep -ahs 'this is unsupported' "$trial_dir"/kube-*/log | strip_klog_header | sort -u | head -n 5 | cut -c 1-600)
     [ -z "$alpha" ] || fail "with these settings $version could not be rolled back safely: $(echo "$alpha" | tr '\n' ';')" \
-        "turn these features off in kubeadm-config, or plan again without --two-step; nothing was changed"
+        "turn these features off in kubeadm-config, or ${abort_first}plan again without --two-step; nothing was changed"
 }
 
 # fail_exited COMPONENT: quote its error, and name the setting that the error is about.
 fail_exited() {
-    local words exit_code signal
+    local error words exit_code signal way_out=''
     wait "$(cat "$trial_dir/$1/pid")"
     exit_code=$?
     [ "$exit_code" != 137 ] || not_tried "$(component_title "$1") was killed, probably for lack of memory"
     if grep -aqi 'no space left on device' "$trial_dir/$1/log"; then
         not_tried "the copy has too little disk space for $(component_title "$1")"
     fi
-    words=$(fatal_line <"$trial_dir/$1/log")
-    [ -n "$words" ] || words="it exited with code $exit_code, and logged no error"
+    # Of a line in JSON, keep only the message and the error.
+    error=$(fatal_line <"$trial_dir/$1/log" | sed -E 's/^[{].*"msg":"([^"]*)".*"err(or)?":"(([^"\]|\\.)*)".*/\1: \3/')
+    words=${error:-it exited with code $exit_code, and logged no error}
     case $words in *\$\(*) not_tried "$(component_title "$1") needs a variable that only the kubelet fills in: $words" ;; esac
     case $1 in *-today) not_tried "$(component_title "$1") does not start on the copy: $words" ;; esac
     if [ "$1" = etcd ] && etcd_is_external; then
@@ -52,8 +53,9 @@ fail_exited() {
     case $signal in SEGV | BUS | ILL | TRAP) [ -s "$trial_dir/$1/log" ] || fail_crashed "$1" "$signal" ;; esac
     # an alpha feature may also keep the API server from starting
     [ -z "$emulated" ] || fail_if_alpha
+    run_control "$1" "$error" || way_out=". If only the trial lacks something, such as a network or a sidecar, $without_trial"
     fail "$(component_title "$1") does not start with this node's settings: $words" \
-        "correct $(setting_to_correct "$1" "$words"), then $(next_command); nothing was changed"
+        "correct $(setting_to_correct "$1" "$words"), then $(next_command); nothing was changed$way_out"
 }
 
 # fail_crashed COMPONENT SIGNAL: it died before it could log anything, so its settings are not the cause.
@@ -72,8 +74,10 @@ fail_not_ready() {
     words=$(logged_error <"$trial_dir/$1/log")
     checks=$(trial_curl --insecure "$(component_url "$1")/readyz?verbose" | sed -n 's/^\[-]\([^ ]*\) .*/\1/p' | paste -s -d ' ')
     [ -z "$emulated" ] || fail_if_alpha
+    # Only of the API server is it known that the live one is ready.
+    [ "$1" != kube-apiserver ] || run_control "$1" "${checks:+these checks of /readyz fail: $checks}"
     fail "$(component_title "$1") runs, but was not ready within $max_seconds s${checks:+, for want of $checks}: $words" \
-        "check what it waits for, such as a KMS plugin or an API that a feature gate needs${emulated:+ and v$emulated does not serve}, then apply again; $without_trial"
+        "check what it waits for, such as a KMS plugin or an API that a feature gate needs${emulated:+ and v$emulated does not serve}, then apply again; or $without_trial"
 }
 
 # With a lower quota than the running etcd has, the new one would start, but reject every write.

@@ -75,7 +75,7 @@ _advice_to_accept_losses() {
     local kind
     kind=$(cat "$trial_dir/lost" "$trial_dir/unknown" | head -n 1 | sed 's/[: ].*//')
     printf '%s\n' \
-        "To lose that data instead, run 'kubectl upgrade-cp abort' and plan again with --may-lose KIND, such as $kind"
+        "To lose that data instead, ${abort_first}plan again with --may-lose KIND, such as $kind"
 }
 
 # check_losses REVISION: fail if the earlier API server would lose something of the data at this revision of the copy.

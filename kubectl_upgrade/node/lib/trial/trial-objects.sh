@@ -103,7 +103,7 @@ read_pages() {
 # fail_too_slow WHAT: what does not work in the trial would not work after the upgrade either.
 fail_too_slow() {
     fail "the API server of $version $1: $(logged_error <"$trial_dir/kube-apiserver/log")" \
-        "check what it waits for, then apply again; $without_trial"
+        "check what it waits for, then apply again; or $without_trial"
 }
 
 # fail_unreadable PATH ANSWER: name the objects of a collection that the API server cannot decode.

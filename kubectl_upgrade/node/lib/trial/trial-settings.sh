@@ -53,7 +53,7 @@ check_kept_settings() {
         _unnamed_losses "$object" "$differences"
     done | sort -u | head -n 20)
     [ -z "$unnamed" ] || fail "kubeadm $version would overwrite settings that the plan does not name: $(echo "$unnamed" | tr '\n' ' ')" \
-        "someone has set them since: end this run with 'kubectl upgrade-cp abort' and plan again; nothing was changed"
+        "someone has set them since: ${abort_first}plan again; nothing was changed"
 }
 
 # This is a function because bash does not apply `!` to a { group } whose redirection has failed.

@@ -1,0 +1,103 @@
+# The control of a failed trial: the running version, started from its live manifests in the same way. If it fails alike although the
+# live component is healthy, the trial lacks something that the pod has. The control gets an empty etcd, so data never makes it fail.
+# `trial_dir` is the trial's directory (trial-stages.sh). The action defines:
+#   not_tried WHY  end the action without a trial
+
+include common component-health component-processes etcd-external exchange-undo image-files pod-root static-pod
+include trial-components trial-data trial-sockets trial-webhooks
+
+_in_control=''
+
+# Call this on the node. It exports UPGRADE_CP_PROVEN: the components whose live process proves that their manifest and files work,
+# as do those that they depend on. The others get no control.
+find_proven_components() {
+    local component
+    export UPGRADE_CP_PROVEN=''
+    for component in $(local_components); do
+        if ! is_ready "$component" || ! _has_files_of_its_start "$component"; then
+            return
+        fi
+        UPGRADE_CP_PROVEN="$UPGRADE_CP_PROVEN $component"
+    done
+}
+
+# _has_files_of_its_start COMPONENT: a process stays healthy after a file is edited that would keep it from starting again.
+_has_files_of_its_start() {
+    local ticks started path
+    ticks=$(process_start "$(pids_of "$1" | head -n 1)")
+    [ -n "$ticks" ] || return 1
+    started=$(awk -v now="$(date +%s.%N)" -v ticks="$ticks" '{ printf "%.2f", now - $1 + ticks / 100 }' /proc/uptime)
+    {
+        echo "$manifests/$1.yaml"
+        manifest_value "$1" volume | grep -Ev '^(ca-certs|[^ ]*-ca-certificates|etcd-data) ' | cut -d ' ' -f 3-
+    } | while IFS= read -r path; do
+        [ -z "$(find -H "$path" \( -type f -o -type l \) ! -name '*.log*' -newerct "@$started" -print -quit 2>/dev/null)" ] || exit 1
+    done
+}
+
+# run_control COMPONENT ERROR: skip the trial if the control fails with the same cause. Else succeed if the control became ready.
+run_control() {
+    local failure outcome component
+    # Versions wrap an error differently, but its last two parts are the cause. Ports and durations vary.
+    failure="$1 $(printf '%s\n' "$2" | awk -F ': ' '{ print (NF > 1 ? $(NF - 1) : ""), $NF }' | tr -d '0-9"\134')"
+    if [ -n "$_in_control" ]; then
+        printf '%s\n' "$failure"
+        exit 1
+    fi
+    case "${UPGRADE_CP_PROVEN-} " in *" $1 "*) ;; *) return 1 ;; esac
+    if [ -z "$2" ] || _is_fault_of_node "$1" "$2"; then
+        return 1
+    fi
+    info "$1 has failed; starting the running version in the same way, to compare"
+    for component in $components etcd; do
+        if component_runs "$component" 2>/dev/null; then kill_component "$component"; fi
+    done
+    outcome=$(_start_control "$1" 2>/dev/null | tail -n 1)
+    [ "$outcome" != "$failure" ] ||
+        not_tried "$1 is healthy on this node, but its running version also fails in the trial, which has no network, init containers, sidecars or emptyDir volumes: $2"
+    [ "$outcome" = ready ]
+}
+
+# _is_fault_of_node COMPONENT ERROR: these faults spare a running process, but not the next one. The trial uses the node's own KMS
+# plugin, token signer, certificates and hostPath volumes.
+_is_fault_of_node() {
+    local path file
+    if printf '%s\n' "$2" | grep -Eqi 'kms|signer' || grep -Eaq 'certificate has expired|expired certificate' "$trial_dir/$1/log"; then
+        return 0
+    fi
+    printf '%s\n' "$2" | grep -o '/[^ ":,\]*' | while read -r path; do
+        file=$(host_path "$1" "$path")
+        [ -z "$file" ] || [ -e "$file" ] || echo "$file"
+    done | grep -q .
+}
+
+# _start_control COMPONENT: start it after those that it depends on. The last line of output is `ready`, or comes from run_control.
+# This deletes the trial's data, and sets `trial_dir` and `components` to those of the control. Run it in a subshell.
+_start_control() {
+    local trial="$trial_dir" component name
+    rm -rf "$trial/data/member"
+    trial_dir=$trial/control _in_control=yes components=$(local_components)
+    mkdir "$trial_dir" && ln -s "$trial/data" "$trial/addresses" "$trial_dir" && find_image_mounter || return
+    for component in $components; do
+        add_pod "$component" "$manifests/$component.yaml"
+        build_pod_root "$component" "$(manifest_image "$component")" && close_sockets "$component" || return
+    done
+    set_up_network
+    if etcd_is_external; then
+        ln -s "$trial/etcd" "$trial_dir" && start_component etcd
+    else
+        name=$(manifest_flag etcd name)
+        start_component etcd --initial-cluster-state=new "--initial-cluster=$name=$(manifest_flag etcd initial-advertise-peer-urls)"
+    fi
+    await_component etcd etcd_serves
+    if [ "$1" != etcd ]; then
+        try_webhook_settings
+        remove_webhooks
+        for component in $kubernetes_components; do
+            start_component "$component"
+            await_component "$component" component_is_ready "$component"
+            [ "$component" != "$1" ] || break
+        done
+    fi
+    echo ready
+}
