@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from tests.node.manifests import manifest
@@ -16,7 +18,7 @@ CURL = "#!/bin/sh\n. /api\n"
 HANGS = "echo 'sleep 60' >/api"
 
 
-def meminfo(available=3000, active_file=500):
+def meminfo(available=3000, active_file=500, huge_pages=0):
     mib = {
         "MemTotal": 4000,
         "MemAvailable": available,
@@ -25,6 +27,7 @@ def meminfo(available=3000, active_file=500):
         "Active(file)": active_file,
         "Inactive(file)": 50,
         "Unevictable": 0,
+        "Hugetlb": huge_pages,
     }
     return "".join(f"{name}: {value * 1024:>9} kB\n" for name, value in mib.items())
 
@@ -65,7 +68,9 @@ def test_harmless_work_has_its_own_result(node, code):
     assert (done.code, done.text.split()) == (code, ["finished"])
 
 
-@pytest.mark.parametrize(("figures", "left"), [({"available": 999}, "999"), ({"active_file": 2901}, "199")])
+@pytest.mark.parametrize(
+    ("figures", "left"), [({"available": 999}, "999"), ({"active_file": 2901}, "199"), ({"huge_pages": 2500}, "100")]
+)
 def test_work_is_killed_when_memory_is_short_for_the_kernel_or_the_kubelet(node, figures, left):
     done = watched(node, f"{lose_memory(node, **figures)}; sleep 60")
     assert done.code == 1
@@ -83,14 +88,16 @@ def test_work_is_killed_when_the_api_server_stops_responding(node, fault):
 
 
 def test_the_limit_is_longer_for_an_api_server_that_was_slow_before(node):
-    node.write("/api", "[ -e /asked ] || { touch /asked; sleep 2.5; }; printf ok")
+    node.write("/api", "sleep 1.5; printf ok")
     done = watched(node, f"{HANGS}; sleep 6")
     assert (done.code, "Ended: " in done.text) == (0, False)
 
 
-def test_an_api_server_that_was_down_before_is_not_watched(node):
+def test_an_api_server_that_was_down_before_is_not_watched_and_the_node_says_so(node):
     node.write("/api", "echo >>/requests; echo refused")
-    assert watched(node, "rm /requests; sleep 6; [ ! -e /requests ]").code == 0
+    done = watched(node, "rm /requests; sleep 6; [ ! -e /requests ]")
+    assert done.code == 0
+    golden.check_lines(done.text, "Attention: ", "/readyz")
 
 
 def test_a_pause_below_the_limit_is_a_warning(node):
@@ -132,8 +139,51 @@ def test_a_trial_leaves_memory_for_the_live_database_and_the_kubelet(node, backu
     node.must(lose_memory(node, available=available))
     done = node.run(
         f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include trial-capacity
-        backup={backup} database_mib=1000 kubelet_flags='eviction-hard\tmemory.available<500Mi'
+        backup={backup} in_use_mib=1000 kubelet_flags='eviction-hard\tmemory.available<500Mi'
         not_tried() {{ exit 9; }}; etcd_processes() {{ echo /proc/1; }}
         _reserve_memory; _require_memory $(_trial_mib) $reserved_mib"""
     )
     assert done.code == (0 if fits else 9), done.text
+
+
+def has_capacity(node, size_mib, in_use_mib, backup=""):
+    status = json.dumps({"dbSize": size_mib << 20, "dbSizeInUse": in_use_mib << 20}, separators=(",", ":"))
+    node.write("/etc/kubernetes/manifests/etcd.yaml", "")
+    done = node.run(
+        f"""UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include trial-capacity
+        not_tried() {{ exit 9; }}; etcd_processes() {{ echo /proc/1; }}; has_free_space() {{ :; }}
+        await_member() {{ status='{status}'; }}; backup={backup}; require_capacity"""
+    )
+    assert done.code in {0, 9}, done.text
+    return done.code == 0
+
+
+@pytest.mark.parametrize("backup", ["", "backup"], ids=["upgrade", "rollback"])
+def test_the_free_pages_of_a_fragmented_database_need_no_memory(node, backup):
+    assert has_capacity(node, 1200, 100, backup)
+    assert not has_capacity(node, 1200, 1100, backup)
+
+
+V1, V2 = "/sys/fs/cgroup/memory/system.slice/memory", "/sys/fs/cgroup/system.slice/memory"
+GIB = 1 << 30
+CACHE = f"active_file {GIB // 4}\ninactive_file {GIB // 4}"
+
+
+@pytest.mark.parametrize(
+    ("files", "fits"),
+    [
+        ({f"{V2}.max": "max", f"{V2}.high": "max", f"{V2}.current": GIB}, True),
+        ({f"{V2}.max": GIB, f"{V2}.high": "max", f"{V2}.current": GIB // 2}, False),
+        ({f"{V2}.max": 8 * GIB, f"{V2}.high": GIB, f"{V2}.current": GIB // 2}, False),
+        ({f"{V2}.max": GIB, f"{V2}.current": GIB // 2, f"{V2}.stat": CACHE}, True),
+        ({f"{V1}.limit_in_bytes": 2**63 - 4096, f"{V1}.usage_in_bytes": GIB}, True),
+        ({f"{V1}.limit_in_bytes": GIB, f"{V1}.usage_in_bytes": GIB // 2, f"{V1}.stat": CACHE}, False),
+        ({f"{V1}.limit_in_bytes": GIB, f"{V1}.usage_in_bytes": GIB, f"{V1}.stat": f"total_active_file {GIB}"}, True),
+    ],
+    ids=["no limit", "max", "high", "page cache", "v1: no limit", "v1: only totals count", "v1: page cache"],
+)
+def test_a_trial_must_fit_into_the_slice_of_its_action(node, files, fits):
+    """It needs 815 MiB, and the node has 3,000."""
+    for path, content in files.items():
+        node.write(path, f"{content}\n")
+    assert has_capacity(node, 100, 100) == fits

@@ -32,7 +32,10 @@ def _library(shell):
 @pytest.mark.parametrize(
     ("responses", "slowness", "failing", "limit"),
     [
-        ("ok:10 ok:30 ok:20", 1, "", 620),
+        ("ok:20 ok:10 ok:30", 1, "", 540),
+        ("ok:3 ok:150 ok:3", 1, "", 512),
+        ("ok:3 timeout:500 ok:3", 1, "", 512),
+        ("ok:150", 1, "", 1100),
         ("down:5 ok:10", 2, "", 940),
         ("down:5 ok:5 down:5", 1, "", 0),
         ("ok:5", 1, "local_apiserver", 0),
@@ -51,6 +54,14 @@ def test_the_limit_follows_from_how_the_api_server_responded_before(shell, respo
     assert ("_probe_api" in done.calls) == bool(limit)
     assert {"_relay_stop", "stale"}.isdisjoint(done.calls)
     assert not shell.exists(WATCH)
+
+
+@pytest.mark.parametrize(("responses", "warns"), [("timeout:500 timeout:500 ok:3", True), ("timeout:500 ok:3", False)])
+def test_a_control_plane_that_cannot_be_watched_says_so(shell, responses, warns):
+    shell.write({"/api": f"{responses}\n", "/etc/kubernetes/manifests/kube-apiserver.yaml": ""})
+    shell.stub("_probe_api _run_watchdog kill")
+    done = shell.run("run_watched 0 0 '' true")
+    assert (done.code, done.text.startswith("Attention: ")) == (0, warns)
 
 
 @pytest.mark.parametrize(("later", "limit"), [("1 9 9", 500), ("4 4 1", 500), ("3 2 9", 900), ("9 9 9", 1700)])

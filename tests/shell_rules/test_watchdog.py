@@ -9,7 +9,8 @@ MIB = {
     "Inactive(anon)": 800,
     "Active(file)": 2500,
     "Inactive(file)": 50,
-    "Unevictable": 400,
+    "Unevictable": 300,
+    "Hugetlb": 100,
 }  # 200 are left for the kubelet
 SLEEP = """
 record sleep "$1"

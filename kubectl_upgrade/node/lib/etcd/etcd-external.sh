@@ -19,23 +19,24 @@ use_credentials_of() {
     etcd_key=$(manifest_flag kube-apiserver etcd-keyfile "$1")
 }
 
-# find_external_member MANIFEST: set `etcd_url`, `etcd_version` and `database_mib`; or set `why` and return 1. A follower is
-# preferred, because a snapshot would slow the leader down.
+# find_external_member MANIFEST: set `etcd_url`, `etcd_version`, `database_mib` and `in_use_mib`; or set `why` and return 1. A follower
+# is preferred, because a snapshot would slow the leader down.
 find_external_member() {
     local url found
     use_credentials_of "$1"
-    # Each endpoint that answers prints `IS_LEADER MIB VERSION URL`, so followers sort first.
+    # Each endpoint that answers prints `IS_LEADER MIB MIB_IN_USE VERSION URL`, so followers sort first.
     found=$(etcd_endpoints "$1" | while read -r url; do
         query_member "$url/metrics" | URL=$url awk '
             $1 == "etcd_server_is_leader" { leader = $2 }
-            $1 == "etcd_mvcc_db_total_size_in_bytes" { size = $2 }
+            $1 == "etcd_mvcc_db_total_size_in_bytes" { size = int($2 / 1048576) + 1 }
+            $1 == "etcd_mvcc_db_total_size_in_use_in_bytes" { in_use = int($2 / 1048576) + 1 }
             /^etcd_server_version[{]/ { split($1, quoted, "\""); version = quoted[2] }
-            END { if (size && version ~ /^3[.][0-9]+[.][0-9]+$/) print leader + 0, int(size / 1048576) + 1, version, ENVIRON["URL"] }'
+            END { if (size && version ~ /^3[.][0-9]+[.][0-9]+$/) print leader + 0, size, in_use ? in_use : size, version, ENVIRON["URL"] }'
     done | sort -n | head -n 1)
     # shellcheck disable=SC2034 # for the caller
     why="no endpoint in --etcd-servers answers at /metrics with the API server's credentials"
     # shellcheck disable=SC2034 # for the caller
-    read -r _ database_mib etcd_version etcd_url <<END
+    read -r _ database_mib in_use_mib etcd_version etcd_url <<END
 $found
 END
     [ -n "$etcd_url" ]

@@ -1,6 +1,6 @@
 # Run a trial, a forecast or a backup, and kill it if it hurts the live control plane. This needs no client.
 
-include common kubeconfig local-apiserver watchdog
+include common kubeconfig local-apiserver static-pod watchdog
 
 # The exit codes with which an action tells the client why it has ended its work (engine/remote).
 exit_api_slow=79 exit_stopped=80
@@ -39,6 +39,8 @@ run_watched() {
         lasting_slowness=$(_least_slowness)
         # Leaders give up their Leases after 10 s. This limit is fixed now, because the work's own load would raise it.
         silence_limit=$((100 + 400 * lasting_slowness + 4 * usual))
+    elif [ -e "$manifests/kube-apiserver.yaml" ]; then
+        warn "the API server on this node does not answer /readyz with ok, so this work is not stopped if it slows the control plane down"
     fi
     # All processes of the work inherit the lock, so it is free when the last one is gone.
     (flock 7 && _exec_isolated "$@") 7>"$_watch_dir/work" &
@@ -79,18 +81,24 @@ _api_responds() {
     [ "$(curl_as /etc/kubernetes/kubelet.conf --user-agent upgrade-cp --max-time "$1" "$live_server/readyz")" = ok ]
 }
 
-# Set `usual` to the centiseconds of the slowest of three responses. Returns 1 if the API server is not ready even without the work.
+# Set `usual` to the centiseconds of the fastest of three responses: one slow response must not let the work outlast the leaders' Leases.
+# Returns 1 if the API server is not ready even without the work.
 _measure_api() {
-    local centiseconds began failures=0
+    local centiseconds began took failures=0 fastest=''
     live_server=$(local_apiserver 2>/dev/null) || return 1
     for _ in 1 2 3; do
         read_centiseconds
         began=$centiseconds
-        _api_responds "$((5 * SLOWNESS))" || failures=$((failures + 1))
-        [ "$failures" -lt 2 ] || return 1
-        read_centiseconds
-        [ "$((centiseconds - began))" -le "$usual" ] || usual=$((centiseconds - began))
+        if _api_responds "$((5 * SLOWNESS))"; then
+            read_centiseconds
+            took=$((centiseconds - began))
+            [ "$took" -gt "${fastest:-$took}" ] || fastest=$took
+        else
+            failures=$((failures + 1))
+            [ "$failures" -lt 2 ] || return 1
+        fi
     done
+    usual=$fastest
 }
 
 # Print the lowest of several measurements. A brief CPU spike, such as the client's next login, can raise a single one. That does no

@@ -26,18 +26,15 @@ read_centiseconds() {
 }
 
 # Set `available_mib` to the kernel's estimate of available memory, and `kubelet_mib` to the kubelet's signal memory.available, which
-# counts the active page cache as used.
+# counts the active page cache as used. Huge pages count as used too: nothing else can have them, and the kubelet subtracts them
+# since v1.37.
 read_memory() {
     local name kib left=0
     while read -r name kib _; do
         case $name in
             MemTotal:) left=$kib ;;
             MemAvailable:) available_mib=$((kib / 1024)) ;;
-            'Active(anon):' | 'Inactive(anon):' | 'Active(file):') left=$((left - kib)) ;;
-            Unevictable:)
-                left=$((left - kib))
-                break
-                ;;
+            'Active(anon):' | 'Inactive(anon):' | 'Active(file):' | Unevictable: | Hugetlb:) left=$((left - kib)) ;;
         esac
     done </proc/meminfo
     kubelet_mib=$((left / 1024))

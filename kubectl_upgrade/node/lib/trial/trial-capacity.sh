@@ -7,8 +7,8 @@ include await-etcd etcd-external etcd-member kubelet-eviction require-space watc
 # For logs, and for what the trial's components write.
 margin_mib=256
 
-# Set `database_mib` to the size of etcd's database, and `disk` to the MiB of the private disk. Set `reserved_mib` and `eviction_mib` to
-# the memory that must stay available, as the kernel and the kubelet count it.
+# Set `database_mib` to the size of etcd's file, `in_use_mib` to its data, and `disk` to the MiB of the private disk. Set `reserved_mib`
+# and `eviction_mib` to the memory that must stay available, as the kernel and the kubelet count it.
 require_capacity() {
     local outside=0
     if etcd_is_external; then
@@ -17,6 +17,8 @@ require_capacity() {
         await_member exit_if_stopped
         database_mib=$(json_number dbSize "$status")
         [ -n "$database_mib" ] || not_tried "etcd did not report its size"
+        in_use_mib=$(json_number dbSizeInUse "$status")
+        in_use_mib=$((${in_use_mib:-$database_mib} / 1048576 + 1))
         database_mib=$((database_mib / 1048576 + 1))
     fi
     disk=$((2 * database_mib + margin_mib))
@@ -24,22 +26,23 @@ require_capacity() {
     [ -z "${UPGRADE_CP_SNAPSHOT-}" ] || disk=$((database_mib * 5 / 4 + margin_mib))
     [ "${UPGRADE_CP_SNAPSHOT-}" != keep ] || outside=$database_mib
     _reserve_memory
-    info "etcd's database has $database_mib MiB, so the copy may need $(_trial_mib) MiB of memory"
+    info "etcd's database has $database_mib MiB, with $in_use_mib MiB in use, so the copy may need $(_trial_mib) MiB of memory"
     require_disk_and_memory "$((disk + outside))" "$(_trial_mib)" "$reserved_mib"
 }
 
 # Print the memory that a trial is expected to need. bench/trial_memory.py compares this with measurements.
+# etcd's file keeps its peak size until it is defragmented, but its free pages are never loaded.
 _trial_mib() {
     if [ -z "$backup" ]; then
-        echo "$((3 * database_mib + 512))"
+        echo "$((3 * in_use_mib + 512))"
     else
         # A rollback's trial also runs the current API server.
-        echo "$((5 * database_mib + 512))"
+        echo "$((5 * in_use_mib + 512))"
     fi
 }
 
 # Set `reserved_mib` and `eviction_mib`. The kernel counts the page cache as available, but the live components thrash unless it holds
-# their binaries and etcd's database. The margins include 100 MiB by which a trial can grow between two checks of the watchdog.
+# their binaries and etcd's data. The margins include 100 MiB by which a trial can grow between two checks of the watchdog.
 _reserve_memory() {
     local threshold
     threshold=$(($(eviction_threshold_kib memory.available "$(awk '/^MemTotal/ { print $2 }' /proc/meminfo)") / 1024))
@@ -47,7 +50,7 @@ _reserve_memory() {
     [ "$threshold" = 0 ] || eviction_mib=$((threshold + 100))
     reserved_mib=$((threshold + 400))
     # An external etcd may run on this node too.
-    [ -z "$(etcd_processes)" ] || reserved_mib=$((reserved_mib + database_mib))
+    [ -z "$(etcd_processes)" ] || reserved_mib=$((reserved_mib + in_use_mib))
 }
 
 # require_disk_and_memory DISK_MIB MEMORY_MIB [RESERVED_MIB]
@@ -59,8 +62,23 @@ require_disk_and_memory() {
 
 # _require_memory MEMORY_MIB RESERVED_MIB
 _require_memory() {
-    local available_mib kubelet_mib
+    local available_mib kubelet_mib slice_mib
     read_memory
     [ "$available_mib" -ge "$(($1 + ${2:-0}))" ] ||
         not_tried "a second control plane needs $1 MiB of memory${2:+, and $2 MiB must remain for the live one}; $available_mib MiB are available"
+    slice_mib=$(_slice_free_mib)
+    [ "${slice_mib:-$1}" -ge "$1" ] ||
+        not_tried "a second control plane needs $1 MiB of memory, but the limit of system.slice, in which it would run, leaves $slice_mib MiB"
+}
+
+# Print the memory that is left below the limit of system.slice, or nothing if it has none. The kubelet sets one if it enforces
+# systemReserved there, and /proc/meminfo does not show it. The page cache can be reclaimed, so it counts as free.
+_slice_free_mib() {
+    local v1=/sys/fs/cgroup/memory/system.slice v2=/sys/fs/cgroup/system.slice
+    grep -Hs . "$v1/memory.limit_in_bytes" "$v1/memory.usage_in_bytes" "$v1/memory.stat" \
+        "$v2/memory.max" "$v2/memory.high" "$v2/memory.current" "$v2/memory.stat" | awk -F '[: ]' '
+        $1 ~ /(limit_in_bytes|max|high)$/ && $2 != "max" && (limit == "" || $2 + 0 < limit) { limit = $2 + 0 }
+        $1 ~ /(usage_in_bytes|current)$/ { used += $2 }
+        $2 ~ ($1 ~ /cgroup.memory/ ? "^total_" : "^") "(in)?active_file$" { used -= $3 }
+        END { if (limit != "") printf "%.0f\n", (limit - used) / 1048576 }'
 }
