@@ -137,7 +137,10 @@ def _configure_api_server(lab: Lab) -> None:
     endpoint = {"advertiseAddress": lab.spec.node("cp1").address}
     init = {"apiVersion": cluster["apiVersion"], "kind": "InitConfiguration", "localAPIEndpoint": endpoint}
     _write(lab, "cp1", "/root/regulated.yaml", yaml.safe_dump_all([init, cluster]))
-    lab.run("cp1", "kubeadm init phase control-plane apiserver --config /root/regulated.yaml")
+    # the old API server would wait for its watches for the whole grace period
+    lab.run(
+        "cp1", "kubeadm init phase control-plane apiserver --config /root/regulated.yaml && pkill -9 kube-apiserver"
+    )
     lab.run("cp1", "until pgrep -f '^kube-apiserver .*--audit-webhook-mode'; do sleep 0.5; done")
     lab.wait_ready()
     lab.wait_settled()

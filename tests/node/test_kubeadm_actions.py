@@ -65,7 +65,13 @@ SLOW_JOB = '[ERROR CreateJob]: Job "upgrade-health-check-72ssv" in the namespace
     "action", [("kubeadm-apply", "v1.35.4", "none", "none"), ("kubeadm-preflight", "v1.35.4", "none")]
 )
 @pytest.mark.parametrize(
-    ("error", "failures", "attempts", "code"), [(SLOW_JOB, 2, 3, 0), (SLOW_JOB, 9, 3, 1), ("[ERROR Swap]: on", 1, 1, 1)]
+    ("error", "failures", "attempts", "code"),
+    [
+        (SLOW_JOB, 6, 7, 0),
+        (SLOW_JOB, 20, 9, 1),
+        (SLOW_JOB.replace("15s", "1m0s"), 9, 3, 1),
+        ("[ERROR Swap]: on", 1, 1, 1),
+    ],
 )
 def test_kubeadm_is_repeated_only_after_a_slow_health_check(node, action, error, failures, attempts, code):  # noqa: PLR0913, PLR0917 - the columns of the table
     failing = f"echo >>/attempts; [ $(wc -l </attempts) -gt {failures} ] || {{ echo '{error}' >&2; exit 1; }}\n"

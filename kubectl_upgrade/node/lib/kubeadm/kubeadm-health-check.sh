@@ -1,5 +1,5 @@
 # Repeat kubeadm if the Job of its health check was too slow. Older versions allow it only 15 s, which an image pull can exceed, or
-# a kubelet that is reconnecting to a restarted API server. The check is part of the preflight, so nothing has changed by then.
+# a kubelet or scheduler that is reconnecting to a restarted API server. The check is part of the preflight, so nothing has changed yet.
 
 include time-limits
 
@@ -13,14 +13,17 @@ run_kubeadm() {
         echo "$?" >&3
     } | tee "$output" >&4; } 3>&1); } 4>&1
     _job_timed_out=''
-    if [ "$code" != 0 ] && grep -qs '\[ERROR CreateJob\].*did not complete' "$output"; then _job_timed_out=yes; fi
+    if [ "$code" != 0 ]; then _job_timed_out=$(grep -s '\[ERROR CreateJob\].*did not complete' "$output"); fi
     rm -f "$output"
     return "${code:-1}"
 }
 
-# kubeadm gets three attempts in all, and more on a slow node.
+# The attempts last at least two minutes in all, and longer on a slow node. After several outages of the API, a scheduler waits up to
+# a minute before it lists pods again (client-go's reflector), and does so twice if the starting API server refuses it.
 should_repeat_kubeadm() {
-    [ -n "$_job_timed_out" ] && [ "$_job_timeouts" -lt "$((2 * SLOWNESS))" ] || return 1
+    local repeats=2
+    case $_job_timed_out in *'in 15s'*) repeats=8 ;; esac
+    [ -n "$_job_timed_out" ] && [ "$_job_timeouts" -lt "$((repeats * SLOWNESS))" ] || return 1
     _job_timeouts=$((_job_timeouts + 1))
     info "the Job of kubeadm's health check did not complete in time; running kubeadm again"
 }
