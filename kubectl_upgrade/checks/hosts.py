@@ -1,24 +1,19 @@
-"""Checks of the nodes' machines: swap, clock, disks, services and kernel."""
+"""Checks of the nodes' machines: swap, clock, services and kernel."""
 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
 from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
 from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
-from kubectl_upgrade.model.etcd import Etcd
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KubeletConfig
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, FreeSpace, Host, System
+from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
 from kubectl_upgrade.rules import rules_between, rules_for
 from kubectl_upgrade.rules.rule_types import KernelRule
 
@@ -99,115 +94,6 @@ def _wrong_clock(name: str, seconds: float, *, control_plane: bool) -> Iterator[
 
 def _direction(seconds: float) -> str:
     return "ahead of" if seconds > 0 else "behind"
-
-
-# Low estimates in MiB. The steps measure the exact space that they need before they start.
-# kubeadm, kubelet, kubectl as packages (60), two of them unpacked (140)
-_PACKAGES = 200
-# dpkg writes the new binary before it deletes the old one
-_PROGRAMS = 80
-# images, compressed and unpacked: API server, controller manager, scheduler, etcd, CoreDNS; on a worker kube-proxy
-_IMAGES_OF_CONTROL_PLANE = 450
-_IMAGES_OF_WORKER = 80
-# a backup also contains etcd's write-ahead log and /etc/kubernetes
-_BACKUP_MARGIN = 64
-_MIB = 1 << 20
-
-
-@Check(
-    levels=(Level.BLOCKER, Level.WARN), reads=("kubeadm_config", "nodes"), on_nodes=("host", "etcd", "images", "system")
-)
-def disk_room(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Every node has enough free disk space for the upgrade.
-
-    If a disk fills up while etcd's data is copied, etcd stops. On the file systems of its own directory and of the
-    images, the kubelet acts earlier, at its eviction threshold: by default, when 15% of a single disk are left. It
-    deletes unused images, and then evicts pods regardless of their PodDisruptionBudgets. Crossing the threshold blocks
-    a new upgrade plan if deleting those images would not be enough, and is otherwise a warning. Each download, backup
-    and trial measures again. Later hops reuse the space that the step clean-up frees.
-    """
-    hops = max(1, context.target.minors_above(facts.kubeadm_config.kubernetes_version))
-    # kubeadm copies etcd's data before each change of its version
-    copies = 1 if context.cleans_up else hops + sum(isinstance(tag, str) for tag in context.etcd_tags.values())
-    for node, host, system in systems(facts):
-        if not system.free_space:
-            yield Finding(Level.WARN, "could not determine the free disk space: df did not respond", node.name)
-        peak = _Peak(images=_image_sets(node, host, hops, context), backups=hops, kubeadm_copies=copies)
-        yield from _full_disks(node, host, system, peak, context)
-
-
-class _Peak(NamedTuple):
-    """How many of each a node holds at most, in addition to what it has now."""
-
-    images: int
-    backups: int
-    kubeadm_copies: int
-
-
-def _image_sets(node: NodeObject, host: HostFacts, hops: int, context: CheckContext) -> int:
-    """Without a cleanup every version stays, because kubelets delete old images only when the disk is nearly full."""
-    if not node.control_plane:
-        # a kubelet may be three minor versions behind, so workers are upgraded only in every third hop
-        return -(-hops // KUBELET_MAY_LAG)
-    # only `plan` asks the registries; other runtimes than containerd may lack a tool that removes images
-    can_pull_again = isinstance(host.images, Unknown) or all(image.there for image in host.images.values())
-    if context.cleans_up and can_pull_again and node.runtime.startswith("containerd"):
-        # a hop adds its images to those of the running and the previous version, which have replaced the first
-        return min(hops, 2)
-    return hops
-
-
-def _full_disks(
-    node: NodeObject, host: HostFacts, system: System, peak: _Peak, context: CheckContext
-) -> Iterator[Finding]:
-    free: dict[str, FreeSpace] = {}
-    wanted = defaultdict[str, dict[str, int]](dict)
-    for room in system.free_space:
-        free[room.mount] = room
-        ours = {PACKAGES_FOLDER: _PACKAGES, **dict.fromkeys(system.programs, _PROGRAMS)}.get(room.folder)
-        needs = {"packages": ours} if ours else _needs(room.folder, node, host, peak)
-        for what, mib in needs.items():
-            wanted[room.mount][what] = wanted[room.mount].get(what, 0) + mib
-    for mount, needs in wanted.items():
-        space, needed = free[mount], sum(needs.values())
-        if space.mib - needed >= space.threshold_mib:
-            continue
-        parts = ", ".join(f"{what} {mib}" for what, mib in needs.items())
-        level = Level.BLOCKER
-        message = f"the file system {mount} has {space.mib} MiB free, but the upgrade needs {needed} MiB ({parts})"
-        if space.mib >= needed:
-            level, outcome = _disk_pressure(space, needed, context)
-            message += f" above the kubelet's eviction threshold of {space.threshold_mib} MiB: {outcome}"
-        yield Finding(
-            level,
-            message,
-            node.name,
-            "free up space on the node: delete unused container images, logs, and old backups made by kubeadm "
-            "(/etc/kubernetes/tmp) or by this tool (`kubectl upgrade-cp backups prune`)",
-        )
-
-
-def _disk_pressure(space: FreeSpace, needed: int, context: CheckContext) -> tuple[Level, str]:
-    """What follows when the upgrade crosses the eviction threshold."""
-    unused = space.unused_images_mib
-    if unused is None:
-        return Level.WARN, "the kubelet may evict pods; the container runtime did not list its unused images"
-    if space.mib + unused - needed >= space.threshold_mib:
-        return Level.WARN, f"the kubelet may report DiskPressure and delete {unused} MiB of unused images"
-    # The estimate is too high for maintenance, and for a plan whose downloads `prepare` has already made.
-    blocks = context.planning and not context.same_version and not context.rollback
-    return Level.BLOCKER if blocks else Level.WARN, f"the kubelet may evict pods; unused images take only {unused} MiB"
-
-
-def _needs(folder: str, node: NodeObject, host: HostFacts, peak: _Peak) -> dict[str, int]:
-    if folder not in {KUBEADM_FOLDER, BACKUPS_FOLDER}:
-        return {"images": peak.images * (_IMAGES_OF_CONTROL_PLANE if node.control_plane else _IMAGES_OF_WORKER)}
-    if not isinstance(host.etcd, Etcd):
-        return {}  # etcd is external, or node-answers reports that it does not answer
-    database = -(-host.etcd.db_size // _MIB)
-    if folder == BACKUPS_FOLDER:
-        return {"copies of etcd": peak.backups * (database + _BACKUP_MARGIN)}
-    return {"copies of etcd": peak.kubeadm_copies * database}
 
 
 _KUBELET = "kubelet.service"

@@ -18,7 +18,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection, hooks_director
 from kubectl_upgrade.cli.terminal.output import error_lines, for_display, notify
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.comparison import ALL_HEALTHY
-from kubectl_upgrade.model.downtime import DOWN
+from kubectl_upgrade.model.downtime import DISK_PRESSURE, DOWN
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import AFTER_APPLY
 
@@ -68,7 +68,7 @@ class Outcome:
                 self.summary.append(f"{context}: {found.state}" + (f": {reason}" if reason else ""))
                 if found.health:
                     self.summary.append(f"{context}: {found.health}")
-            elif DOWN in found.health or (found.health and not found.health.startswith(ALL_HEALTHY)):
+            elif _is_noteworthy(found.health):
                 self.summary.append(f"{context}: done. {found.health}")
 
     def add_error(self, error: BaseException) -> None:
@@ -152,3 +152,7 @@ def _variables(file: Path, connection: Connection, outcome: Outcome) -> dict[str
         "CONTEXT": outcome.context or connection.context or "",
     }
     return {f"UPGRADE_CP_{name}": value for name, value in values.items()}
+
+
+def _is_noteworthy(health: str) -> bool:
+    return DOWN in health or DISK_PRESSURE in health or bool(health and not health.startswith(ALL_HEALTHY))

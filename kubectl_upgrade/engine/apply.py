@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, r
 from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
+from kubectl_upgrade.engine.disk_pressure import watch_disk_pressure
 from kubectl_upgrade.engine.gates.downtime import look_at_outages
 from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
@@ -128,7 +129,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await fence_control_planes(run)
         await remove_marks_of_absent(run, examined.absent)
         await release_skipped_rollouts(run, examined.absent)
-        async with measure_availability(run, held.created), explain_failed_wait(run):
+        async with measure_availability(run, held.created), watch_disk_pressure(run), explain_failed_wait(run):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
         await look_at_outages(run)

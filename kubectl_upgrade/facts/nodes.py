@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from kubectl_upgrade.facts.shapes import NodeShape
+from kubectl_upgrade.facts.shapes import NodeHealthShape, NodeShape
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.placement import Taint
@@ -51,6 +51,16 @@ async def read_node(cluster: Cluster, name: str) -> NodeObject | None:
         return _reported(await cluster.get(f"{_PATH}/{name}"))
     except NotFoundError:
         return None
+
+
+async def read_disk_pressure(cluster: Cluster) -> dict[str, bool]:
+    """For each Node, whether it has the condition DiskPressure."""
+    return dict(await cluster.list_mapped(_PATH, _disk_pressure, shape=NodeHealthShape))
+
+
+def _disk_pressure(raw: Json) -> tuple[str, bool]:
+    states = {condition["type"]: condition["status"] for condition in raw.get("status", {}).get("conditions") or ()}
+    return raw["metadata"]["name"], states.get("DiskPressure") == "True"
 
 
 def _real_or_name(raw: Json) -> NodeObject | str:

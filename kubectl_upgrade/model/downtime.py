@@ -1,4 +1,4 @@
-"""Which workloads had no Ready pod during a run, and for how long, according to its journal."""
+"""From a run's journal: which workloads had no Ready pod and for how long, and which nodes had DiskPressure."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.text import duration, some_of, visible
 
 DOWN = "Down during the run"
+DISK_PRESSURE = "DiskPressure during the run"
 # a start and an end in seconds since 1970. The end is infinite until it is known
 Span: TypeAlias = tuple[float, float]
 
@@ -46,6 +47,8 @@ class Downtime:
     """by kind and name"""
     watched_until: float = 0
     """the last entry of the last apply that has followed the workloads; 0 if none has"""
+    disk_pressure: set[str] = field(default_factory=set)
+    """names of nodes"""
     _is_watching: bool = False
 
     def take(self, event: journal_event.JournalEvent, at: datetime) -> None:
@@ -53,6 +56,8 @@ class Downtime:
         match event:
             case journal_event.ApplyBegins():
                 self._is_watching = False
+            case journal_event.DiskPressure():
+                self.disk_pressure.add(visible(event.subject))
             case journal_event.Outages():
                 self._is_watching = True
                 for kind, name, spans in event.workloads:
@@ -75,6 +80,8 @@ class Downtime:
         return sorted(down, key=lambda workload: -workload.seconds)
 
     def sentence(self, *, shared: bool) -> str:
-        """Empty if nothing was down. `shared`: other clients have done a part of the run."""
+        """Empty if nothing has happened. `shared`: other clients have done a part of the run."""
         names = some_of([*map(str, self.workloads)])
-        return names and f"{DOWN}{', as far as this client saw it' if shared else ''}: {names}."
+        down = names and f"{DOWN}{', as far as this client saw it' if shared else ''}: {names}."
+        nodes = some_of(sorted(self.disk_pressure))
+        return f"{down} {DISK_PRESSURE}: {nodes}.".strip() if nodes else down

@@ -252,6 +252,11 @@ class Outages(JournalEvent):
     """kind, name, and each start and end in seconds since 1970; the end is None until it is known"""
 
 
+@_event("disk-pressure")
+class DiskPressure(JournalEvent):
+    """The Node with this name has got the condition DiskPressure."""
+
+
 @_event("undrained")
 class Undrained(JournalEvent):
     """The target's kubelet is about to be upgraded under these Ready pods."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Literal
 
 # Directories that an upgrade writes to. Their file systems need free space, as does the container runtime's.
@@ -58,6 +59,10 @@ class System:
     clock: float
     """its time in seconds since 1970"""
     free_space: tuple[FreeSpace, ...] = ()
+    write_mib: Mapping[str, int] = field(default_factory=dict)
+    """what an upgrade writes for each of Kubernetes' images, for `packages`, and so on (write-sizes.sh)"""
+    images: tuple[str, ...] = ()
+    """those of Kubernetes' images that the node has, without their repository: `etcd:3.6.5-0`"""
     programs: tuple[str, ...] = (PROGRAMS_FOLDER,)
     """the directories in which kubeadm and kubelet are installed"""
     swaps: tuple[str, ...] = ()
@@ -108,6 +113,8 @@ class FreeSpace:
     mib: int
     threshold_mib: int = 0
     """the kubelet's eviction threshold; 0 if it does not watch this file system"""
+    collection_mib: int = 0
+    """with less free space, the kubelet deletes unused images; 0 if they are on another file system"""
     unused_images_mib: int | None = 0
     """what the kubelet can free there before it evicts pods; None if the container runtime did not answer"""
 

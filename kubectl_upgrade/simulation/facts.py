@@ -266,6 +266,7 @@ def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
 # one disk, as most nodes have
 _MOUNT = "/"
 _FOLDERS = ("/var/lib/upgrade-cp", "/usr/bin", "/var/lib/containerd", "/etc/kubernetes/tmp", "/var/backups/upgrade-cp")
+_WRITE_MIB = {"packages": 200, "installation": 120, "kube-proxy": 100, "reserve": 256}
 
 
 def _system(cluster: ModelCluster, node: Node) -> list[str]:
@@ -273,6 +274,7 @@ def _system(cluster: ModelCluster, node: Node) -> list[str]:
     lines = [
         f"clock {cluster.epoch.timestamp() + cluster.now + health.clock_ahead:.9f}",
         *(f"room {folder} {health.free_mib * 1024} {_MOUNT}" for folder in _FOLDERS),
+        *(f"size {what} {mib * 1024}" for what, mib in _WRITE_MIB.items()),
         *(f"swap {device}" for device in health.swaps),
         *(f"failed {unit}" for unit in health.failed_units),
     ]

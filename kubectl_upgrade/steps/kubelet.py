@@ -12,6 +12,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
+from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import (
     RESTART_KUBELET,
     STOP_OTHER_CONTAINERS,
@@ -146,6 +147,8 @@ class RestartKubelet(Step):
     def effects(self, site: Site) -> Effects:
         if site.is_control_plane:
             yield from before_stop(site.configuration)
+        else:
+            yield from SANDBOX_IMAGE
         yield from (command("systemctl daemon-reload"), RESTART_KUBELET)
         yield from only("for another minor version", command("systemctl {stop,start} kubelet"), STOP_OTHER_CONTAINERS)
         yield from only("if the new kubelet fails", *packages.reinstall_kubelet(site.packages))

@@ -24,6 +24,7 @@ from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, other, packages
+from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import NodeTarget, machine
@@ -115,6 +116,8 @@ class RebootNode(RebootStep):
     def effects(self, site: Site) -> Effects:
         if site.is_control_plane:
             yield from before_stop(site.configuration)
+        else:
+            yield from SANDBOX_IMAGE
         yield command("systemctl reboot", "if needed" if self.when == "needed" else "")
         yield TEST_POD
         yield other("pulls the pause image for a test pod, before the drain and after the reboot")

@@ -13,16 +13,14 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.hosts import ClockOffset, agreed_offset, skew
 from kubectl_upgrade.facts.gather import gather
-from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
-from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.checks import findings_of, found, free_space, host_of, levels_of, with_etcd, with_host, with_system
+from tests.support.checks import findings_of, found, levels_of, with_host, with_system
 from tests.support.sample_facts import sample_facts
 
 
@@ -50,87 +48,6 @@ def test_problems_of_a_machine_are_reported(
     assert level == expected[0]
     assert message.startswith(f"{node}: ")
     assert expected[1] in message
-
-
-def test_folders_on_one_file_system_add_up() -> None:
-    single = tuple(replace(room, mount="/", mib=993) for room in free_space())
-    facts = sample_facts()
-    etcd = host_of(facts, "cp1").etcd
-    assert isinstance(etcd, Etcd)
-    etcd = replace(etcd, db_size=100 << 20)
-    facts = with_system(with_host(facts, "cp1", etcd=etcd), "cp1", free_space=single)
-    needs = "packages 280, images 450, copies of etcd 264"
-    golden.check(found(facts, "disk-room"), needs, "blocker", "cp1")
-    just = tuple(replace(room, mib=994) for room in single)
-    assert found(with_system(facts, "cp1", free_space=just), "disk-room") == []
-
-
-@pytest.mark.parametrize(
-    ("above", "unused", "context", "levels"),
-    [
-        (360, 0, {}, []),
-        (150, 210, {}, ["warn"]),
-        (150, 209, {}, ["blocker"]),
-        (150, None, {}, ["warn"]),
-        (150, 0, {"rollback": True}, ["warn"]),
-        (150, 0, {"same_version": True}, ["warn"]),
-        (150, 0, {"planning": False}, ["warn"]),
-        (-6000, 9000, {"rollback": True}, ["blocker"]),
-    ],
-)
-def test_free_space_ends_at_the_eviction_threshold(above, unused, context, levels):
-    disk = {"mount": "/", "mib": 6144 + above, "threshold_mib": 6144, "unused_images_mib": unused}
-    facts = with_system(sample_facts(), "w1", free_space=tuple(replace(room, **disk) for room in free_space()))
-    assert [one.level.value for one in findings_of(facts, "disk-room", **context)] == levels
-
-
-def test_binaries_need_space_in_their_own_folder() -> None:
-    there = tuple(replace(room, folder=room.folder.replace("/usr/bin", "/opt/bin")) for room in free_space(usr=79))
-    facts = with_system(sample_facts(), "w1", free_space=there, programs=("/opt/bin",))
-    needs = "w1: the file system /usr/bin has 79 MiB free, but the upgrade needs 80 MiB (packages 80)"
-    assert found(facts, "disk-room") == [("blocker", needs)]
-
-
-@pytest.mark.parametrize(
-    ("node", "folder", "least"),
-    [("w1", "keep", 200), ("w1", "usr", 80), ("w1", "images", 80), ("cp1", "images", 450), ("cp1", "backups", 65)],
-)
-def test_too_little_disk_space_is_reported(node: str, folder: str, least: int) -> None:
-    facts = sample_facts()
-    assert found(with_system(facts, node, free_space=free_space(**{folder: least})), "disk-room") == []
-    ((level, message),) = found(with_system(facts, node, free_space=free_space(**{folder: least - 1})), "disk-room")
-    assert level == "blocker"
-    golden.check(message, least - 1, least)
-
-
-def test_backups_of_several_hops_add_up() -> None:
-    facts = with_system(sample_facts(), "cp1", free_space=free_space(images=899))
-    findings = [str(f.message) for f in findings_of(facts, "disk-room", "v1.36.3")]
-    assert len(findings) == 1
-    golden.check(findings[0], "899", "900")
-
-
-@pytest.mark.parametrize(
-    ("cleans_up", "state", "runtime", "needs"),
-    [
-        (True, "offered", "containerd://2.1.5", "images 900, copies of etcd 592"),
-        (True, "guarded", "containerd://2.1.5", "images 1350, copies of etcd 592"),
-        (True, "offered", "cri-o://1.34.1", "images 1350, copies of etcd 592"),
-        (False, "offered", "containerd://2.1.5", "images 1350, copies of etcd 792"),
-    ],
-)
-def test_later_hops_reuse_the_space_that_a_cleanup_frees(cleans_up, state, runtime, needs):
-    single = tuple(replace(room, mount="/", mib=0) for room in free_space())
-    facts = with_etcd(with_system(sample_facts(), "cp1", free_space=single), "cp1", db_size=100 << 20)
-    facts = with_host(facts, "cp1", images={"registry.k8s.io/kube-proxy:v1.37.3": ImageSeen(state)})
-    facts = replace(facts, nodes=tuple(replace(node, runtime=runtime) for node in facts.nodes))
-    (finding,) = findings_of(facts, "disk-room", "v1.37.3", cleans_up=cleans_up)
-    assert needs in finding.message
-
-
-def test_a_worker_needs_no_space_for_etcd() -> None:
-    facts = with_system(sample_facts(), "w1", free_space=free_space(kubeadm=0, backups=0))
-    assert found(facts, "disk-room") == []
 
 
 ALLOWED = {"failSwapOn": "false"}

@@ -61,8 +61,8 @@ def test_downloads_stop_before_the_kubelet_reports_disk_pressure(lab, tmp_path):
     with disk_near_threshold(lab, 450):
         blocked = operator.plan(tmp_path / "blocked.yaml", *WAIVER, code=4)
         assert "eviction threshold" in " ".join(blocked.read_text().split())
-        stopped = operator.run("prepare", str(plan), code=5)
-        assert "more are needed to prevent evictions" in " ".join(stopped.stderr.split())
+        stopped = operator.run("prepare", str(plan), code=4)
+        assert "disk-room" in " ".join(stopped.stderr.split())
         time.sleep(30)  # noqa: TID251 - the kubelet measures every 10 s, and reports every 10 s
         assert not disk_pressure(lab)
 

@@ -28,6 +28,7 @@ def node(overlays, request):
         trusted = f'[{containerd.CRI}.registry.configs."corp.example".tls]\nca_file = "{CERTIFICATE}"'
         containerd.start(machine, f'{trusted}\n[grpc]\naddress = "{SOCKET}"')
         ready = f"lib=/srv/lib; . $lib/include.sh; include cri; cri_socket={SOCKET} scratch=/tmp"
+        containerd.import_pause(machine, SOCKET)
         machine.must(f"rm -f $(which -a ctr crictl); {ready}; retry_for 30 0.1 cri_is_ready")
         yield machine
 
@@ -79,6 +80,6 @@ def test_the_size_of_unused_images_is_the_runtimes(node):
     node.must(f"{containerd.debian_binaries()}/ctr --address {SOCKET} --namespace k8s.io images import /image.tar")
     printed = node.must(
         f"lib=/srv/lib; . $lib/include.sh; include unused-images; find_runtime; retry_for 10 0.1 has_image {image}; "
-        f"unused_images_kib 20; unused_images_kib 20 {image}"
+        f"unused_images_kib 20; mkdir -p {KEEP}; echo {image} >{KEEP}/prepared-images-v1-none; unused_images_kib 20"
     )
     assert [int(kib) >> 10 for kib in printed.split()] == [3, 0]

@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
-from tests.support.node.disks import THRESHOLD_MIB, set_free_mib, set_unused_images
+from tests.support.node.disks import CAPACITY_MIB, THRESHOLD_MIB, set_free_mib, set_unused_images
 from tests.support.node.etcd_backup import etcd, node, says
 from tests.support.node.machine import KEEP
 
@@ -104,3 +104,32 @@ def test_a_backup_knows_the_kubelets_flags_although_systemd_refuses_other_pid_na
     set_free_mib(etcd, THRESHOLD_MIB + 150)
     saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
     assert (saved.code, "threshold" in saved.text) == (0, False), saved.text
+
+
+@pytest.mark.parametrize(("setting", "percent"), [("", 16), ("imageGCHighThresholdPercent: 70", 31)])
+def test_uploads_stop_where_the_kubelet_starts_to_delete_images(node, setting, percent):
+    node.write("/var/lib/kubelet/config.yaml", setting)
+    set_unused_images(node, 3000)
+    set_free_mib(node, CAPACITY_MIB * percent // 100 + 101)
+    assert write(node, 150) == (0, [])
+    node.write(f"{KEEP}/upload-list", "")
+    assert (write(node, 100), write(node, 150)) == ((0, []), (1, []))
+    assert node.fact("system").free_space[0].collection_mib == CAPACITY_MIB * percent // 100
+    node.write(f"{KEEP}/rollback", "")
+    code, warnings = write(node, 150)
+    assert (code, len(warnings)) == (0, 1)
+
+
+@pytest.mark.parametrize(("endpoint", "expected"), [("containerd", (107, 220)), ("crio", (27, 110))])
+def test_sizes_are_those_of_the_nodes_own_images(node, endpoint, expected):
+    node.write("/var/lib/kubelet/config.yaml", f"containerRuntimeEndpoint: unix:///run/{endpoint}.sock")
+    set_unused_images(node, 1, {"k8s.example/kube-apiserver:v1.34.4": 27, "k8s.example/kube-proxy:v1.34.4": 110})
+    system = node.fact("system")
+    assert (system.write_mib["kube-apiserver"], system.write_mib["kube-proxy"]) == expected
+    assert set(system.images) == {"kube-apiserver:v1.34.4", "kube-proxy:v1.34.4"}
+
+
+def test_downloaded_packages_need_no_more_space(node):
+    assert "packages" in node.fact("system").write_mib
+    node.write("/var/lib/upgrade-cp/keep-0000/kubeadm", "")
+    assert "packages" not in node.fact("system").write_mib

@@ -124,6 +124,7 @@ CURL = """\
 for url; do :; done
 case $url in
     https://127.0.0.1:10250/pods) cat /pods; printf '\\n200' ;;
+    */runtime.v1.*) exit 7 ;;
     *) echo "$@" >>/patched; [ "$(wc -l </patched)" -lt 2 ] || cp /started /pods ;;
 esac
 """

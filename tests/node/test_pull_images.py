@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
 from tests.support.node.disks import THRESHOLD_MIB, set_free_mib
 from tests.support.node.machine import KEEP, Machine, Result
@@ -135,7 +136,7 @@ def test_a_disabled_add_on_needs_no_image(node: Machine) -> None:
 def test_existing_images_need_no_registry(node: Machine) -> None:
     node.must(f"touch /closed; {KEEP}/kubeadm config images list --config {KEEP}/images.yaml >/images")
     done = pull(node, "control-plane")
-    assert (done.code, done.text) == (0, "all images of v1.35.4 are already on this node\n")
+    assert (done.code, done.text.splitlines()[-1]) == (0, "all images of v1.35.4 are already on this node")
     assert pulled(node) == []
 
 
@@ -231,6 +232,7 @@ def test_a_worker_retries_only_the_image_that_has_failed(node, errors, code, att
     done = pull(node, "worker")
     assert (done.code, pulled(node)) == (code, [PROXY] * attempts + [DNS, PAUSE]), done.text
     assert node.run("cat /pauses 2>/dev/null").text.split() == pauses
+    assert sum(PROXY in warning for warning in Tag.WARNING.texts(done.text.splitlines())) == len(pauses)
 
 
 def test_a_control_plane_retries_the_images_that_kubeadm_has_not_pulled(node: Machine) -> None:
@@ -239,10 +241,18 @@ def test_a_control_plane_retries_the_images_that_kubeadm_has_not_pulled(node: Ma
 
 
 def test_no_image_is_pulled_across_the_eviction_threshold(node: Machine) -> None:
-    set_free_mib(node, THRESHOLD_MIB + 100)
+    set_free_mib(node, THRESHOLD_MIB + 150)
     done = pull(node, "worker")
     assert (done.code, pulled(node), "eviction threshold" in done.text) == (1, [], True), done.text
     node.write("/images", f"{PROXY}\n")
+    assert pull(node, "worker").code == 0
+
+
+def test_the_images_must_leave_space_for_the_installation(node: Machine) -> None:
+    node.must("truncate -s 150M /usr/bin/kubelet && chmod +x /usr/bin/kubelet")
+    set_free_mib(node, THRESHOLD_MIB + 299)
+    assert pull(node, "worker").code == 1
+    set_free_mib(node, THRESHOLD_MIB + 300)
     assert pull(node, "worker").code == 0
 
 

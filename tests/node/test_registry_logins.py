@@ -8,7 +8,7 @@ import pytest
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
 from tests.support.lab_cache import cached_files
-from tests.support.node.containerd import CONFIG, CRI, restart, start
+from tests.support.node.containerd import CONFIG, CRI, import_pause, restart, start
 from tests.support.node.machine import KEEP
 from tests.support.node.registries import AUTH, MISSING, PASSWORD, USER, registries
 
@@ -33,6 +33,7 @@ def node(offline):
         offline.write(f"{HOSTS}/{host}/hosts.toml", f'server = "http://{host}"\n')
     with registries(offline):
         start(offline, f'[{CRI}.registry]\nconfig_path = "{HOSTS}"')
+        import_pause(offline)
         yield offline
 
 

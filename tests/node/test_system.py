@@ -63,6 +63,7 @@ def test_a_healthy_machine_has_no_problems(bare: Machine) -> None:
     assert found == replace(
         System(clock=found.clock),
         free_space=found.free_space,
+        write_mib=found.write_mib,
         swaps=found.swaps,
         missing_binaries=found.missing_binaries,
     )

@@ -20,6 +20,7 @@ find_pod_logs() { echo /logs; }
 unidentified_component() { [ "$pod_logs" = /logs ] || echo wrong-logs; }
 await_components() { record await_components "$1"; sleep; why=$symptom; unready=$((unready - 1)); [ $unready -lt 0 ]; }
 find_member() { :; }
+has_sandbox_image() { why=no-image; [ ! -e /no-image ]; }
 await_member() { status=$stored; }
 etcdctl() { echo "$stored"; }
 other_containers() { :; }
@@ -272,3 +273,18 @@ def test_a_recovery_compares_the_running_kubelet_with_the_saved_one(shell, versi
     shell.write(files | {f"{EXCHANGE}/open": ""})
     done = shell.run(f"chmod +x {saved}; {NOTE_CONTAINERS}; unready=1; recover_exchange")
     assert after(done, "stop_component etcd 8")[0].split()[:2] == ["stop_containers", recreated]
+
+
+def test_nothing_is_stopped_without_the_sandbox_image(shell):
+    stage(shell, "etcd", "etcd:3.7.0-0")
+    shell.write({"/no-image": ""})
+    done = shell.run(REPLACE)
+    assert (done.failed, done.calls, "no-image" in done.text) == (True, [REMOVE], True)
+
+
+def test_a_revert_does_not_ask_for_the_sandbox_image(shell):
+    stage(shell, "kube-apiserver")
+    shell.stub("has_sandbox_image")
+    done = shell.run(f"unready=1; {REPLACE}")
+    assert "undo_exchange" in done.called
+    assert "has_sandbox_image" not in after(done, "open_exchange")

@@ -138,6 +138,7 @@ def _host(  # noqa: PLR0913, PLR0917 - each describes the node
         system=System(
             clock=1_700_000_000.5,
             free_space=tuple(FreeSpace(folder=folder, mount="/", mib=40_000) for folder in _FOLDERS),
+            write_mib={"packages": 200, "installation": 120, "kube-proxy": 100, "reserve": 256},
             kubelet_seconds=86_400,
         ),
         asked=(1_700_000_000, 1_700_000_001),

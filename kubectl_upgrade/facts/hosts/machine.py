@@ -79,6 +79,8 @@ def system(lines: Lines) -> System:
     return System(
         clock=_clock(lines.one("clock")),
         free_space=tuple(_free_space(line, lines.all("eviction")) for line in lines.all("room")),
+        write_mib={what: -(-int(kib) // _KIB_IN_MIB) for what, kib in map(str.split, lines.all("size"))},
+        images=lines.all("image"),
         programs=lines.all("programs") or (PROGRAMS_FOLDER,),
         swaps=lines.all("swap"),
         kubelet_seconds=int(since[0]) if since else None,
@@ -107,12 +109,14 @@ def _clock(text: str) -> float:
 
 def _free_space(line: str, evictions: tuple[str, ...]) -> FreeSpace:
     folder, kib, mount = line.split(" ", 2)
-    threshold, unused = next((one.split(" ")[1:] for one in evictions if one.startswith(f"{folder} ")), ["0", "0"])
+    eviction = next((eviction for eviction in evictions if eviction.startswith(f"{folder} ")), "- 0 0 0")
+    _, threshold, unused, collection = eviction.split(" ")
     return FreeSpace(
         folder=folder,
         mount=mount,
         mib=int(kib) // _KIB_IN_MIB,
         threshold_mib=int(threshold) // _KIB_IN_MIB,
+        collection_mib=int(collection) // _KIB_IN_MIB,
         unused_images_mib=None if unused == "unknown" else int(unused) // _KIB_IN_MIB,
     )
 

@@ -3,7 +3,7 @@
 # VERSION nor a rollback needs. The lines `Cleaned: …` say what was freed and kept. A failure is only a warning.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime free-space image-import image-removal kubeadm-copies time-limits
+include container-runtime containerd-settings free-space image-import image-removal kubeadm-copies time-limits
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PREVIOUS "$2" "v$version_pattern"

@@ -1,10 +1,11 @@
 #!/bin/sh
 # Pull the images of VERSION (v1.35.4) from REPOSITORY in advance: all that kubeadm lists if ROLE is control-plane, and those of
 # add-ons if it is worker. ETCD is the pinned tag, none, or external. Further arguments are other settings of kubeadm-config:
-# etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled.
+# etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled. The runtime's sandbox image is pulled too.
 
 . "${0%/*}/../lib/action.sh"
-include container-runtime find-kubeadm free-space registry registry-logins require-space
+include container-runtime containerd-settings find-kubeadm free-space registry registry-logins require-space sandbox-image unused-images
+include write-sizes
 
 repository='[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?'
 tag='[A-Za-z0-9_][A-Za-z0-9._-]{0,127}'
@@ -30,8 +31,6 @@ done
 config=$UPGRADE_CP_KEEP/images.yaml
 pull_log=$UPGRADE_CP_KEEP/pull.out
 failed_pulls=$UPGRADE_CP_KEEP/failed-pulls.out
-# a low estimate for one image, compressed and unpacked
-image_mib=75
 # Seconds before each retry. All images share them, so that a registry that is down costs only a minute.
 pauses='5 15 40 '
 refusals='unauthorized|access denied|authorization failed|authentication required|auth credentials'
@@ -74,7 +73,7 @@ pull_with_retries() {
             cat "$pull_log" >>"$failed_pulls"
             return 1
         fi
-        info "cannot pull $1, retrying in ${pauses%% *} s: $(tail -n 1 "$pull_log" | one_line 300)"
+        warn "cannot pull $1, retrying in ${pauses%% *} s: $(tail -n 1 "$pull_log" | one_line 300)"
         sleep "${pauses%% *}"
         pauses=${pauses#* }
     done
@@ -116,7 +115,20 @@ pull_missing() {
 
 # require_image_space IMAGE…
 require_image_space() {
-    require_free_space "$(image_directory)" $(($(printf '%s\n' "$@" | grep -vc /pause:) * image_mib << 20)) "to pull images"
+    local present image name kib=0
+    present=$(kubernetes_images 20)
+    for image; do
+        name=${image##*/}
+        kib=$((kib + $(image_kib "${name%%[:@]*}" "$present")))
+    done
+    require_free_space "$(image_directory)" $((kib << 10)) "to pull images"
+}
+
+# The images are the last download, so what is left has to suffice for the installation, unless that has begun.
+require_installation_space() {
+    if [ ! -e "$UPGRADE_CP_KEEP/exchange/prepared" ] && [ -e "$UPGRADE_CP_KEEP/kubeadm" ]; then
+        require_free_space "$(binary_directories | head -n 1)" $(($(installation_kib) << 10)) "to install $version"
+    fi
 }
 
 # The fact prepared-images confirms these before the node is drained.
@@ -157,8 +169,10 @@ why_not_pulled() {
 
 # Print how to pull IMAGE on this node with a login. Both clients ask for the password.
 pull_command() {
+    local hosts
     if [ "$client" = ctr ]; then
-        echo "ctr --address ${endpoint#unix://} --namespace k8s.io images pull --hosts-dir $(hosts_directories | head -n 1) --user USER IMAGE"
+        hosts=$(hosts_directories | head -n 1)
+        echo "ctr --address ${endpoint#unix://} --namespace k8s.io images pull ${hosts:+--hosts-dir $hosts }--user USER IMAGE"
     else
         echo "crictl --runtime-endpoint $endpoint --image-endpoint $image_endpoint pull --username USER IMAGE"
     fi
@@ -211,6 +225,7 @@ leave_to_kubelet_or_fail() {
 
 find_kubeadm "$version"
 find_runtime
+require_sandbox_image
 # kubeadm v1.30 refuses v1beta4, and later ones drop old versions
 api=$("$kubeadm" config print init-defaults 2>/dev/null </dev/null |
     sed -n 's/^apiVersion: *\(kubeadm\.k8s\.io\/v[0-9a-z]*\)$/\1/p' | head -n 1)
@@ -247,4 +262,5 @@ require_image_space $missing
 info "pulling$missing"
 pull_missing || leave_to_kubelet_or_fail
 record_prepared
+require_installation_space
 info "pulled the images of $version"

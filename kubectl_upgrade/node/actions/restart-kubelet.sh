@@ -4,7 +4,7 @@
 # where FAMILY (apt) has kept it, and the action still fails.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move other-containers
+include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move other-containers sandbox-image
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'
@@ -20,6 +20,7 @@ restart() {
     elif [ "${1-}" = back ]; then
         transfer_leadership
     else
+        require_sandbox_image
         before_etcd_stops || fail_for_quorum "restart the kubelet, which recreates the static pods"
     fi
     info "restarting the kubelet"

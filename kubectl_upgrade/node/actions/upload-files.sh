@@ -5,10 +5,7 @@
 # USE is `always`, `image=NAME` or `package=NAME,REVISION`. An image or a package that is installed is not uploaded.
 
 . "${0%/*}/../lib/action.sh"
-include binary-location container-runtime free-space image-import registry-logins require-space uploads
-
-# an archive's layers are stored as they are, and also unpacked
-import_factor=4
+include binary-location container-runtime containerd-settings free-space image-import registry-logins require-space uploads write-sizes
 
 # is_installed USE
 is_installed() {
@@ -62,7 +59,7 @@ report_lacking_files() {
         rm -f "$uploads/$path"
         report_lacking "$position"
         total=$((total + bytes))
-        case $use in image=*) unpacked=$((unpacked + bytes * import_factor)) ;; esac
+        case $use in image=*) unpacked=$((unpacked + $(imported_kib "$bytes") * 1024)) ;; esac
     done <"$upload_list"
     require_free_space "$uploads" "$total" "for the uploads"
     require_free_space "$(image_directory)" "$unpacked" "to import the images"
@@ -75,7 +72,7 @@ import_images() {
         # an interrupted import leaves the image's name, but may not have unpacked it
         if [ -e "$uploads/$path" ] || ! has_image "$image"; then
             is_uploaded "$checksum" "$path" || fail "$uploads/$path is missing or has changed" "apply again, which uploads it"
-            require_free_space "$(image_directory)" $((bytes * import_factor)) "to import $image"
+            require_free_space "$(image_directory)" $(($(imported_kib "$bytes") << 10)) "to import $image"
             info "importing $image"
             output=$(import_image "$uploads/$path" "$image" 2>&1) ||
                 fail "cannot import $image: $(last_line "$output")" "check \`journalctl -u containerd\` on this node, then apply again"

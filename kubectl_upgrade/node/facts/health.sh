@@ -6,7 +6,7 @@
 #   rejected TIME TEXT           the API server's last rejection of a request of the kubelet, which alone breaks no link
 # The other lines describe the machine, and are printed only if something is down. A fact has 30 s, so links are tested in parallel.
 
-include timed-logs container-runtime cri local-apiserver kubelet-api repair-member common component-processes
+include timed-logs container-runtime cri local-apiserver kubelet-api repair-member common component-processes containerd-settings
 include endpoint etcd-external etcd-member kubeconfig kubelet-config kubelet-health static-pod static-pod-health time-limits
 
 # unit_down LINK UNIT: report the unit and return 0, unless it is active.

@@ -2,7 +2,7 @@
 # that the runtime would pull from has it. Nothing is pulled.
 # Time limit: 45 s.
 
-include common container-runtime registry registry-logins
+include common container-runtime containerd-settings registry registry-logins
 
 answer_seconds=4
 

@@ -1,7 +1,7 @@
 # Host state that an upgrade needs: binaries and their access to files, clock, free space, swap, failed units, the package
 # manager's locks and broken packages, and leftovers of earlier runs. It starts few processes: a plan queries hundreds of nodes.
 
-include common file-access file-locks free-space image-files kube-proxy node-binaries
+include common file-access file-locks free-space image-files kube-proxy node-binaries write-sizes
 
 # start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
 start_ticks() {
@@ -123,6 +123,7 @@ if [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] && ! find_image_mounter;
 fi
 # shellcheck disable=SC2086 # a list of words
 free_space /var/lib/upgrade-cp $programs "$(image_directory)" /etc/kubernetes/tmp /var/backups/upgrade-cp
+report_write_sizes
 sed '1d; s/[[:space:]].*//; s/^/swap /' /proc/swaps 2>/dev/null
 subordinate_ids
 [ ! -e /sys/fs/selinux/enforce ] || echo "selinux enabled"

@@ -7,6 +7,10 @@ from kubectl_upgrade.steps.effects import Effects, Site, command, only, other
 
 # node/lib/runtime/containerd-snapshots.sh. Everything else that a trial does stays in its own namespaces.
 TRIAL_EFFECTS = (command("ctr snapshots {unpack,view,label,rm} *", "temporary views of images"),)
+# node/lib/runtime/sandbox-image.sh
+SANDBOX_IMAGE = tuple(
+    only("if the sandbox image is missing", command("{crictl,ctr} [images] pull *"), other("pulls it through CRI"))
+)
 
 
 def pull_images(version: Version, site: Site, note: str = "") -> Effects:
@@ -19,3 +23,4 @@ def pull_images(version: Version, site: Site, note: str = "") -> Effects:
         yield command(f"{{crictl,ctr}} [images] pull */{{kube-proxy:{version},coredns:*,pause:*}}")
         yield from only("if only kubeadm can call the runtime", through_kubeadm)
     yield from only("if crictl is not installed", other("pulls these images through CRI"))
+    yield from SANDBOX_IMAGE

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other
+from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
 
 RESTART_KUBELET = command("systemctl restart kubelet")
@@ -40,6 +41,7 @@ def kubelet_binary(family: str) -> Effect:
 
 def before_stop(configuration: ClusterConfiguration) -> Effects:
     """node/lib/restart/before-stop.sh, on a control plane."""
+    yield from SANDBOX_IMAGE
     if configuration.etcd == "stacked":
         yield command("etcdctl move-leader *", "if it leads")
     yield from VIRTUAL_IP
@@ -47,6 +49,7 @@ def before_stop(configuration: ClusterConfiguration) -> Effects:
 
 def exchange() -> Effects:
     """node/lib/restart/one-restart.sh, on any node."""
+    yield from SANDBOX_IMAGE
     yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
     yield command("systemctl daemon-reload")
     yield command("systemctl {stop,reset-failed,start} kubelet")

@@ -70,10 +70,10 @@ def start(machine, settings="", top=""):
     machine.must("mount -t tmpfs tmpfs /var/lib/containerd && systemctl restart containerd")
 
 
-def import_pause(machine):
+def import_pause(machine, socket="/run/containerd/containerd.sock"):
     """An image under the name of the pause image. It has no command, so no container starts."""
     machine.file("/image.tar").write_bytes(oci_archive({"linux/amd64": [{"pause": ""}]}, PAUSE))
-    machine.must("ctr --namespace k8s.io images import /image.tar")
+    machine.must(f"ctr --address {socket} --namespace k8s.io images import /image.tar")
 
 
 def fetch_tarball(machine, version=releases.NEW):

@@ -25,13 +25,14 @@ def set_free_mib(node: Machine, mib: int, separate: str = "/mnt") -> None:
     node.program("df", f"#!/bin/sh\necho header\nfor word; do case $word in {cases} esac; done\n")
 
 
-def set_unused_images(node: Machine, mib: int) -> None:
+def set_unused_images(node: Machine, mib: int, others: dict[str, int] | None = None) -> None:
     """The runtime also has three images of 5 GiB that the kubelet would not delete."""
     images = [
         {1: b"sha256:1", 2: b"corp.example/unused:1", 4: mib << 20},
         {1: b"sha256:2", 4: 5 << 30},
         {1: b"sha256:3", 3: b"corp.example/used@sha256:33", 4: 5 << 30},
         {1: b"sha256:4", 4: 5 << 30, 8: 1},
+        *({2: name.encode(), 4: size << 20} for name, size in (others or {}).items()),
     ]
     containers = [{5: b"sha256:2", 7: 1 << 61, 9: b"\n sha256:1" * 30}, {5: b"corp.example/used@sha256:33"}]
     for name, items in (("ListImages", images), ("ListContainers", containers)):

@@ -1,7 +1,7 @@
 # Does the configuration mean the same to the new containerd as to the running one? These functions read the settings `old` and
 # `new` (containerd-config.sh), and print `PROBLEM<tab>FIX` for each difference.
 
-include containerd-config
+include containerd-config containerd-settings
 
 changed_settings() {
     awk -F '\t' '
@@ -26,24 +26,10 @@ changed_settings() {
     ' "$scratch/old" "$scratch/new" | sort
 }
 
-# uses_transfer_service NAME VERSION: see CheckLocalImagePullConfigs in containerd's internal/cri/config/config.go.
-uses_transfer_service() {
-    local local_pull='cri.(use_local_image_pull|discard_unpacked_layers|image_pull_with_sync_fs|registry.(mirrors|configs|auths).*)'
-    ! is_older "$2" 2.1.0 && [ "$(setting "$1" cri.max_concurrent_downloads)" = 3 ] &&
-        [ -n "$(setting "$1" cri.disable_snapshot_annotations)" ] &&
-        [ -z "$(setting "$1" "$local_pull")" ]
-}
-
-# effective_hosts_directories NAME VERSION: print the directories with registry settings that this version reads.
-effective_hosts_directories() {
-    local path directory
-    path=$(setting "$1" cri.registry.config_path)
-    if [ -z "$path$(setting "$1" 'cri.registry.mirrors.*')" ] && ! is_older "$2" 2.2.0; then
-        path=/etc/containerd/certs.d:/etc/docker/certs.d
-    fi
-    # https://github.com/containerd/containerd/issues/12808
-    uses_transfer_service "$1" "$2" || path=$(echo "$path" | tr : '\n')
-    echo "$path" | while IFS= read -r directory; do
+# _used_hosts_directories NAME VERSION: print the directories that this version reads, and that have settings of registries.
+_used_hosts_directories() {
+    local directory
+    effective_hosts_directories "$2" <"$scratch/$1" | while IFS= read -r directory; do
         [ -z "$(find -L "$directory" -mindepth 2 -type f 2>/dev/null)" ] || echo "$directory"
     done | one_line
 }
@@ -51,8 +37,8 @@ effective_hosts_directories() {
 # changed_hosts_directories NEW_VERSION
 changed_hosts_directories() {
     local old new
-    old=$(effective_hosts_directories old "$daemon_version")
-    new=$(effective_hosts_directories new "$1")
+    old=$(_used_hosts_directories old "$daemon_version")
+    new=$(_used_hosts_directories new "$1")
     [ "$old" = "$new" ] || problem_line \
         "with registry.config_path = \"$(setting old cri.registry.config_path)\", mirrors and CAs would come from ${new:-no directory} instead of ${old:-none}" \
         "set registry.config_path to a single directory, without a colon, that has the hosts.toml files to use"

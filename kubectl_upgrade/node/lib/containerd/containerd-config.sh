@@ -1,27 +1,12 @@
-# containerd's effective configuration, in a form that is the same for 1.x and 2.x: one line `KEY<tab>VALUE` for each setting that
-# is not empty, without quotes. The keys of the CRI plugins start with `cri.`. Values include passwords, so they stay in `scratch`.
+# The settings of a containerd binary, as flatten_settings prints them. Values include passwords, so they stay in `scratch`.
 
-include common containerd-service probe-cache
+include common containerd-service containerd-settings probe-cache
 
 # read_settings BINARY NAME: write $scratch/NAME, and the binary's own output to NAME.toml and NAME.log. Returns 1 if the binary
 # rejects the configuration.
 read_settings() {
     _dump_config "$1" >"$scratch/$2.toml" 2>"$scratch/$2.log" || return 1
-    awk -v version="$(containerd_version "$1")" '
-        # A dump also repeats the sections that this version ignores.
-        BEGIN { cri = "^plugins.io.containerd." (version ~ /^1\./ ? "grpc.v1.cri" : "cri.v1.(images|runtime)") }
-        { gsub(/["\047\\]/, ""); sub(/^ +/, "") }
-        /^\[/ { gsub(/^\[+|\]+$/, ""); sub(cri, "cri"); section = $0 "."; next }
-        (at = index($0, " = ")) {
-            key = section substr($0, 1, at - 1)
-            value = substr($0, at + 3)
-            gsub(/^\[|\]$/, "", value)
-            sub(/^cri\.containerd\./, "cri.", key)
-            sub(/^cri\.cni\.bin_dirs$/, "cri.cni.bin_dir", key)
-            sub(/^cri\.pinned_images\.sandbox$/, "cri.sandbox_image", key)
-            if (value !~ /^(false|0)?$/ && !seen[key]++) print key "\t" value
-        }
-    ' "$scratch/$2.toml" >"$scratch/$2"
+    flatten_settings "$(containerd_version "$1")" <"$scratch/$2.toml" >"$scratch/$2"
 }
 
 # _dump_config BINARY: with the default binary and file, this is the same dump as that of containerd_settings.

@@ -1,6 +1,6 @@
 # What the actions that change containerd share: their start, and the release that fetch-containerd has downloaded.
 
-include containerd-config containerd-service cri kubelet-config package-owner
+include containerd-config containerd-service containerd-settings cri kubelet-config package-owner
 
 release=$UPGRADE_CP_KEEP/containerd
 # the new binaries and unit, laid out like /

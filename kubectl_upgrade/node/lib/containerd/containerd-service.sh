@@ -1,19 +1,13 @@
 # The daemon that containerd.service runs, and where it was installed from.
 # shellcheck disable=SC2034 # not every script uses every variable
 
-include binary-location common container-runtime package-owner probe-cache
+include binary-location common container-runtime containerd-settings package-owner probe-cache
 
 # The client fills in the operator's setting containerdUrl, as it does with binariesUrl.
 containerd_url_setting=''
 
 containerd_property() {
     systemctl show containerd --property="$1" --value </dev/null
-}
-
-# containerd_version BINARY: print 1.6.20 for 1.6.20~ds1 and for v1.6.20.
-containerd_version() {
-    cached "version$(printf '%s' "$1" | tr / :)" run_go 60 "$1" --version 2>/dev/null |
-        sed -En 's/^containerd [^ ]+ v?([0-9]+\.[0-9]+\.[0-9]+).*/\1/p'
 }
 
 # Sets `daemon` (its directory in /proc), `daemon_binary`, `daemon_version`, `daemon_config` and `cri_socket`. Returns 1 if the

@@ -1,6 +1,6 @@
 # The directories that an upgrade writes to, and the free space in their file systems.
 
-include container-runtime crio kubelet-config kubelet-eviction node-binaries unused-images time-limits
+include container-runtime crio kubelet-config kubelet-eviction node-binaries unused-images time-limits containerd-settings
 
 # find_existing DIRECTORY: set `existing` to it, or to its nearest parent that exists.
 find_existing() {
@@ -27,10 +27,11 @@ _file_systems() {
     }'
 }
 
-# measure_disks DIRECTORY…: print `FREE_KIB THRESHOLD_KIB HAS_IMAGES MOUNT` for each, or nothing if df fails. The kubelet watches only
-# the file systems of its own directory (nodefs) and of the images (imagefs). If they are the same, both thresholds apply to it.
+# measure_disks DIRECTORY…: print `FREE_KIB THRESHOLD_KIB COLLECTION_KIB MOUNT` for each, or nothing if df fails. The kubelet watches
+# only the file systems of its own directory (nodefs) and of the images (imagefs). If they are the same, both thresholds apply to it.
+# Below COLLECTION_KIB its garbage collection deletes images. That is `none` if they are on another file system.
 measure_disks() {
-    local kubelet_flags root table capacity nodefs imagefs nodefs_kib imagefs_kib
+    local kubelet_flags root table capacity nodefs imagefs nodefs_kib imagefs_kib collection_kib
     load_kubelet_flags
     root=$(kubelet_flag root-dir) || root=/var/lib/kubelet
     table=$(_file_systems "$@" "/${root#/}" "$(image_directory)")
@@ -39,11 +40,12 @@ measure_disks() {
         nodefs_kib=$(eviction_threshold_kib nodefs.available "$capacity" </dev/null)
         read -r _ capacity imagefs || return 0
         imagefs_kib=$(eviction_threshold_kib imagefs.available "$capacity" </dev/null)
-        printf '%s\n' "$table" | head -n "$#" | _with_thresholds "$nodefs" "$nodefs_kib" "$imagefs" "$imagefs_kib"
+        collection_kib=$(image_collection_kib "$capacity" </dev/null)
+        printf '%s\n' "$table" | head -n "$#" | _with_thresholds "$nodefs" "$nodefs_kib" "$imagefs" "$imagefs_kib" "$collection_kib"
     }
 }
 
-# _with_thresholds NODEFS KIB IMAGEFS KIB: convert the lines of _file_systems to those of measure_disks.
+# _with_thresholds NODEFS KIB IMAGEFS KIB COLLECTION_KIB: convert the lines of _file_systems to those of measure_disks.
 _with_thresholds() {
     local free mount threshold
     while read -r free _ mount; do
@@ -52,25 +54,24 @@ _with_thresholds() {
             threshold=$2
         fi
         if [ "$mount" = "$3" ]; then
-            echo "$free $(($4 > threshold ? $4 : threshold)) yes $mount"
+            echo "$free $(($4 > threshold ? $4 : threshold)) $5 $mount"
         else
-            echo "$free $threshold no $mount"
+            echo "$free $threshold none $mount"
         fi
     done
 }
 
 # free_space DIRECTORY…: print `room DIRECTORY KIB MOUNT` for each. If the kubelet watches its file system, also print
-# `eviction DIRECTORY THRESHOLD_KIB UNUSED_IMAGES_KIB`, where the last may be `unknown`.
+# `eviction DIRECTORY THRESHOLD_KIB UNUSED_IMAGES_KIB COLLECTION_KIB`, where the size of the images may be `unknown`.
 free_space() {
-    local directory free threshold has_images mount unused=''
+    local directory free threshold collection mount unused=''
     measure_disks "$@" | for directory; do
-        read -r free threshold has_images mount || break
+        read -r free threshold collection mount || break
         echo "room $directory $free $mount"
-        [ "$threshold" -gt 0 ] || continue
-        if [ "$has_images" = yes ]; then
-            echo "eviction $directory $threshold ${unused:=$(unused_images_kib 3 </dev/null || echo unknown)}"
-        else
-            echo "eviction $directory $threshold 0"
+        if [ "$collection" != none ]; then
+            echo "eviction $directory $threshold ${unused:=$(unused_images_kib 3 </dev/null || echo unknown)} $collection"
+        elif [ "$threshold" -gt 0 ]; then
+            echo "eviction $directory $threshold 0 0"
         fi
     done
 }

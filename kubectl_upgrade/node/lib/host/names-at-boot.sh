@@ -1,6 +1,6 @@
 # Host names and name resolution that a boot changes.
 
-include endpoint etcd-external container-runtime crio crio-registries kubelet-config static-pod
+include endpoint etcd-external container-runtime crio crio-registries kubelet-config static-pod containerd-settings
 
 # Print the files with cloud-init's configuration. A later one overrides an earlier one.
 cloud_init_files() {

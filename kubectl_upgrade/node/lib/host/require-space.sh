@@ -1,7 +1,7 @@
 # May an action write this much? Free space ends at the kubelet's eviction threshold: below it, the kubelet taints the node and deletes
 # unused images. If that is not enough, it evicts pods, regardless of their PodDisruptionBudgets.
 
-include free-space unused-images
+include free-space unused-images uploads write-sizes
 
 _warned_of_pressure=''
 
@@ -26,9 +26,9 @@ require_free_space() {
 }
 
 # has_free_space DIRECTORY BYTES PURPOSE: set `why` and return 1 if the bytes do not fit, or would make the kubelet evict pods. It only
-# warns if the kubelet can delete enough images instead, and in a rollback or a repair.
+# warns if the kubelet can delete enough images instead, and in a rollback or a repair. With uploads, no image may be deleted.
 has_free_space() {
-    local free threshold has_images kib=$((($2 + 1023) >> 10)) unused=0 outcome
+    local free threshold collection kib=$((($2 + 1023) >> 10)) unused=0 limit='eviction threshold' outcome='the kubelet may evict pods'
     [ "$kib" -gt 0 ] || return 0
     # shellcheck disable=SC2046 # a list of words
     set -- "$1" "$2" "$3" $(measure_disks "$1")
@@ -36,21 +36,22 @@ has_free_space() {
         why="df does not report the free space of $1, of the kubelet's directory or of the images"
         return 1
     fi
-    free=$4 threshold=$5 has_images=$6
+    free=$4 threshold=$5 collection=$6
+    if uses_uploads && [ "$collection" != none ] && [ "$collection" -gt "$threshold" ]; then
+        threshold=$collection limit='threshold for image garbage collection'
+        outcome='the kubelet may delete images that cannot be pulled again'
+    fi
     [ $((free - kib)) -lt "$threshold" ] || return 0
     why="$1 has $((free >> 10)) MiB free, and $((($2 >> 20) + 1)) MiB are needed $3"
     [ "$free" -ge "$kib" ] || return 1
-    why="$why, which leaves less than the kubelet's eviction threshold of $((threshold >> 10)) MiB"
-    outcome="the kubelet may evict pods"
-    # Deleting the images that this run has prepared gains nothing, because they are pulled again.
-    # shellcheck disable=SC2046 # a list of words
-    if [ "$has_images" = yes ] && ! unused=$(unused_images_kib 20 $(cat "$UPGRADE_CP_KEEP"/prepared-images-* 2>/dev/null)); then
+    why="$why, which leaves less than the kubelet's $limit of $((threshold >> 10)) MiB"
+    if [ "$collection" != none ] && ! uses_uploads && ! unused=$(unused_images_kib 20); then
         unused=0 why="$why, and the container runtime does not list its unused images"
     fi
     if [ $((free + unused - kib)) -ge "$threshold" ]; then
         outcome="the node may report DiskPressure, and the kubelet may delete its $((unused >> 10)) MiB of unused images"
     elif ! _is_recovery; then
-        why="$why; $(((threshold + kib - free - unused + 1023) >> 10)) MiB more are needed to prevent evictions"
+        why="$why: $outcome; with a reserve, $(((threshold + kib + reserve_kib - free + 1023) >> 10)) MiB more are needed"
         return 1
     fi
     if [ "$_warned_of_pressure" != "$outcome" ]; then

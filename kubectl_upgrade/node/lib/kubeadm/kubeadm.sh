@@ -1,6 +1,6 @@
 # Run `kubeadm upgrade`. Only its exit code decides whether it has succeeded.
 
-include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings
+include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings sandbox-image
 include kept-manifests kubeadm-health-check kubeadm-copies etcd-quorum exchange-undo virtual-ip-move kubeadm-flags restored-pods
 
 # set by read_optional_arguments
@@ -67,6 +67,7 @@ kubeadm_upgrade() {
 
 # _before_restart RESTARTS
 _before_restart() {
+    [ "$1" = none ] || require_sandbox_image
     case $1 in
         etcd) before_etcd_stops || fail_for_quorum "run kubeadm, which restarts etcd" ;;
         apiserver) move_virtual_ip ;;

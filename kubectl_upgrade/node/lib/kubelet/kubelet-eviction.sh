@@ -1,4 +1,4 @@
-# The thresholds below which this node's kubelet evicts pods.
+# The thresholds below which this node's kubelet evicts pods or deletes images.
 
 include kubelet-config yaml
 
@@ -11,6 +11,14 @@ eviction_threshold_kib() {
         _eviction_setting evictionHard eviction-hard "$1"
         _eviction_setting evictionSoft eviction-soft "$1"
     } | _highest_kib "$2"
+}
+
+# image_collection_kib CAPACITY_KIB: print the free space below which the kubelet deletes unused images. It rounds the free share down,
+# so the default of 85 means 16%. 100 disables the collection.
+image_collection_kib() {
+    kubelet_setting imageGCHighThresholdPercent image-gc-high-threshold | awk -v capacity="$1" -v used=85 '
+        /^[0-9]+$/ { used = $0 }
+        END { printf "%.0f\n", (used == 100 ? 0 : capacity * (101 - used) / 100) }'
 }
 
 # _eviction_setting FIELD FLAG SIGNAL: print the signal's value in that map. The flag replaces the whole map, but a drop-in is merged

@@ -7,7 +7,7 @@
 #   old_etcd_minor  etcd's minor version before the exchange
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
-include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers
+include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers sandbox-image
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -68,6 +68,7 @@ _restart_with_new_files() {
     unidentified=$(unidentified_component $restarting)
     [ -z "$unidentified" ] || _abandon "$unidentified is listening on this node, but not in the container of its static pod" \
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
+    has_sandbox_image || _abandon "$why" "$fix_sandbox_image"
     _protect_etcd_data
     record_mounted_credentials
     # shellcheck disable=SC2086 # a list of words

@@ -1,6 +1,6 @@
 # The container runtime that this node's kubelet uses, and its images.
 
-include common cri kubelet-config probe-cache yaml time-limits
+include common containerd-settings cri kubelet-config probe-cache yaml time-limits
 
 # Print the kubelet's runtime endpoint. kubeadm copies it from instance-config.yaml, which the kubelet itself does not read.
 runtime_endpoint() {
@@ -9,17 +9,6 @@ runtime_endpoint() {
     [ -n "$socket" ] || socket=$(yaml_value /var/lib/kubelet/instance-config.yaml containerRuntimeEndpoint)
     case ${socket:=/run/containerd/containerd.sock} in /*) socket=unix://$socket ;; esac
     printf '%s\n' "$socket"
-}
-
-# Print containerd's configuration, including the files that it imports.
-containerd_settings() {
-    cached containerd-config run_go 5 containerd config dump 2>/dev/null || cat /etc/containerd/config.toml 2>/dev/null
-}
-
-# Print the directories in which containerd looks for a registry's hosts.toml, in order.
-hosts_directories() {
-    set -- "$(containerd_settings | sed -n "s/^ *config_path *= *[\"']\([^\"']\{1,\}\)[\"'].*/\1/p" | head -n 1)"
-    printf '%s\n' "${1:-/etc/containerd/certs.d:/etc/docker/certs.d}" | tr ':' '\n'
 }
 
 # Sets `endpoint`, `image_endpoint`, and `client`: the binary that lists and pulls images, which is crictl, ctr, curl or none.

@@ -45,6 +45,11 @@ cri_is_ready() {
     call_cri RuntimeService/Status
 }
 
+# Print the response, which includes the runtime's settings as JSON. They may hold passwords.
+cri_verbose_status() {
+    call_cri RuntimeService/Status "$(_escaped 8 1)" && cat "$scratch/response"
+}
+
 # Print the cgroup driver that the runtime reports to the kubelet. Returns 1 for containerd 1.x, which reports none.
 cri_cgroup_driver() {
     call_cri RuntimeService/RuntimeConfig || return 1

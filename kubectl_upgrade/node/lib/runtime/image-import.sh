@@ -1,6 +1,6 @@
 # Import images into containerd, and pin them, so that the kubelet's garbage collection keeps them. Call find_runtime first.
 
-include common container-runtime cri time-limits
+include common container-runtime containerd-settings cri time-limits
 
 _runtime_pin=io.cri-containerd.pinned
 # its value is the last Kubernetes version that needed the image

@@ -1,7 +1,7 @@
 # Whether the container runtime or the kubelet has a login for a registry. No credential is printed or sent anywhere. The caller
 # runs find_runtime, and sets `hosts_roots` as for registry.sh.
 
-include common container-runtime kubelet-config registry
+include common container-runtime containerd-settings kubelet-config registry
 
 # runtime_lacks_login FULL_NAME: is it certain that the runtime pulls this image without credentials? Only containerd can be asked.
 runtime_lacks_login() {

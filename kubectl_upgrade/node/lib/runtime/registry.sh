@@ -1,7 +1,7 @@
 # Request an image's manifest from a registry as this node's container runtime would. Nothing is pulled. The caller runs find_runtime, and
 # sets `hosts_roots` to the output of hosts_directories.
 
-include container-runtime crio-registries
+include container-runtime containerd-settings crio-registries
 
 # find_hosts_file HOST: set `hosts` to the registry's hosts.toml, and `own_ca` if that has TLS settings. The first directory that
 # exists wins; that of host:5000 may be named host_5000_.

@@ -1,18 +1,31 @@
-# How much disk space the kubelet can free by deleting images, which it does before it evicts pods.
+# The sizes of this node's images, and how much the kubelet can free by deleting unused ones, which it does before it evicts pods.
 
-include container-runtime cri
+include container-runtime cri probe-cache
 
-# unused_images_kib SECONDS [NEEDED_IMAGE…]: print the size of the images that are not pinned, used by a container, or among those
-# named. Returns 1 if the runtime does not list them in time. It is the estimate that the kubelet uses too: shared layers count for
-# each image, and containerd reports compressed sizes.
+# _list_images SECONDS: ListImages has names in fields 1 to 3, the size in 4, and pinned in 8.
+_list_images() {
+    cached cri-images with_cri "$image_endpoint" "$1" cri_list ImageService/ListImages '1|2|3|4|8'
+}
+
+# kubernetes_images SECONDS: print `NAME:TAG BYTES` for those of kubeadm's images that are here, without their repository. Call
+# find_runtime first.
+kubernetes_images() {
+    _list_images "$1" | awk '
+        $2 == 2 && $3 ~ /\/(kube-(apiserver|controller-manager|scheduler|proxy)|etcd|coredns):[A-Za-z0-9._-]+$/ { image_of[$3] = $1 }
+        $2 == 4 { size[$1] = $3 }
+        END { for (name in image_of) print substr(name, match(name, /[^\/]*$/)), size[image_of[name]] }'
+}
+
+# unused_images_kib SECONDS: print the size of the images that are not pinned, used by a container, or prepared for an upgrade, which
+# would pull them again. Returns 1 if the runtime does not list them in time. It is the estimate that the kubelet uses too: shared
+# layers count for each image, and containerd reports compressed sizes.
 unused_images_kib() {
-    local endpoint image_endpoint client seconds="$1" containers images
-    shift
+    local endpoint image_endpoint client containers images
     find_runtime
-    # ListContainers has image_ref in field 5 and image_id in 10. ListImages has names in 1 to 3, size in 4, and pinned in 8.
-    containers=$(with_cri "$endpoint" "$seconds" cri_list RuntimeService/ListContainers '5|10') || return 1
-    images=$(with_cri "$image_endpoint" "$seconds" cri_list ImageService/ListImages '1|2|3|4|8') || return 1
-    printf '%s\n' "$@" "$containers" images: "$images" | awk '
+    # ListContainers has image_ref in field 5 and image_id in 10.
+    containers=$(with_cri "$endpoint" "$1" cri_list RuntimeService/ListContainers '5|10') || return 1
+    images=$(_list_images "$1") || return 1
+    printf '%s\n' "$(cat /var/lib/upgrade-cp/keep-*/prepared-images-* 2>/dev/null)" "$containers" images: "$images" | awk '
         $0 == "images:" { in_images = 1 }
         !in_images { used[$NF] = 1; next }
         $2 == 4 { size[$1] = $3 }

@@ -1,0 +1,39 @@
+"""Reports the nodes that get DiskPressure during a run. This stops nothing: the health gate judges the effects."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+
+from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.facts.nodes import read_disk_pressure
+from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.errors import UpgradeError
+
+# The list of a large cluster is requested less often. By default, a kubelet keeps the condition for five minutes.
+_SHORTEST_PAUSE, _LONGEST_PAUSE, _SECONDS_PER_NODE = 10, 240, 0.5
+
+
+@asynccontextmanager
+async def watch_disk_pressure(run: Run) -> AsyncIterator[None]:
+    """Watch inside this block."""
+    watcher = asyncio.create_task(_watch(run))
+    try:
+        yield
+    finally:
+        watcher.cancel()
+        await asyncio.gather(watcher, return_exceptions=True)
+
+
+async def _watch(run: Run) -> None:
+    before: dict[str, bool] = {}
+    while True:
+        with suppress(UpgradeError):
+            pressures = await read_disk_pressure(run.world.probe or run.world.cluster)
+            began = [name for name, pressure in pressures.items() if pressure and before.get(name) is False]
+            before = pressures
+            for name in began:
+                run.note(f"warning: {name} has DiskPressure, so its kubelet may evict pods; free up disk space there")
+                await asyncio.shield(run.history.record(journal_event.DiskPressure(name)))
+        await run.world.clock.sleep(min(max(_SHORTEST_PAUSE, len(before) * _SECONDS_PER_NODE), _LONGEST_PAUSE))

@@ -1,0 +1,53 @@
+# The image from which the container runtime creates every pod's sandbox. Without it, running pods continue, but none can start.
+
+include container-runtime containerd-settings cri crio
+
+fix_sandbox_image="import that image on this node, or set the container runtime's sandbox (pause) image to one that it can pull; then apply again"
+
+_first_image() {
+    grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'
+}
+
+# Print the sandbox image that the runtime uses after its next restart. Call find_runtime first.
+configured_sandbox_image() {
+    case $endpoint in
+        *crio* | *cri-o*) crio_settings "$endpoint" | crio_setting pause_image ;;
+        *containerd*) containerd_settings | sed -En "s/^[[:space:]]*(sandbox_image|sandbox) *= *[\"']([^\"']*)[\"'].*/\2/p" ;;
+    esac 2>/dev/null | _first_image
+}
+
+# Print the sandbox image of the running runtime, which not every version reports. Call find_runtime first.
+sandbox_image() {
+    if [ "$client" = crictl ]; then
+        run_crictl 20 --runtime-endpoint "$endpoint" --image-endpoint "$image_endpoint" info
+    else
+        with_cri "$endpoint" 20 cri_verbose_status
+    fi 2>/dev/null | grep -aEo '"sandboxImage": *"[^"]*"' | cut -d '"' -f 4 | _first_image || configured_sandbox_image
+}
+
+# has_sandbox_image [FUNCTION]: pull the image that the function prints, by default sandbox_image, if it is missing. If that fails, set
+# `why` and return 1. A repair is not held up, because its components may be down already.
+has_sandbox_image() {
+    local endpoint image_endpoint client pull_log image
+    if in_repair; then
+        return 0
+    fi
+    find_runtime
+    if ! image=$("${1:-sandbox_image}") || { [ "$client" != crictl ] && [ "$client" != ctr ] && ! curl_reaches_runtime; }; then
+        warn "cannot confirm that the container runtime has its sandbox image, without which no pod can start"
+        return 0
+    fi
+    # ctr finds an image only by the exact name under which it is stored
+    if has_image "$image" || with_cri "$endpoint" 20 cri_has_image "$image" >/dev/null || pull_image "$image"; then
+        return 0
+    fi
+    why="no pod can start on this node, because the container runtime lacks its sandbox image $image and cannot pull it"
+    why="$why: $(tail -n 1 "$pull_log" | one_line 300)"
+    return 1
+}
+
+# require_sandbox_image [FUNCTION]
+require_sandbox_image() {
+    local why
+    has_sandbox_image "${1:-sandbox_image}" || fail "$why" "$fix_sandbox_image"
+}
