@@ -66,10 +66,11 @@ def test_the_trial_passes(cluster, flags):
         (AUDIT, {KUBECONFIG: {"clusters": 7}}, KUBECONFIG),
         (BY_FILE, {AUTHORIZERS: authorizers(matchConditions=[{"expression": "request.colour"}])}, "colour"),
         (BY_FLAGS | {"authorization-webhook-version": "v7"}, {}, "v7"),
+        ({"watch-cache-sizes": "pods=100"}, {}, "pods=100"),
     ],
-    ids=["audit flag", "kubeconfig", "match condition", "authorization flag"],
+    ids=["audit flag", "kubeconfig", "match condition", "authorization flag", "watch cache"],
 )
-def test_a_faulty_setting_of_a_webhook_stops_the_run(cluster, flags, files, named):
+def test_a_faulty_setting_that_the_trial_omits_stops_the_run(cluster, flags, files, named):
     cluster.configure(flags)
     for path, content in files.items():
         cluster.node.write(path, yaml.safe_dump(content))

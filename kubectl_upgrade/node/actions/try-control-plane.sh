@@ -123,9 +123,8 @@ run_components() {
         if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else new_proof=$(describe_copy "$revision"); fi
     fi
     require_etcd_write
-    try_webhook_settings
+    validate_omitted_settings
     remove_webhooks
-    try_watch_cache_sizes
     if [ -n "$read_here" ]; then
         read_all_objects "$revision"
     else
@@ -166,15 +165,6 @@ start_apiserver_on_less_data() {
     remove_application_pods
     start_component kube-apiserver --watch-cache=false
     await_component kube-apiserver apiserver_is_ready
-}
-
-# This is the only flag that an API server without a watch cache does not validate, so try it with a cache but without objects.
-try_watch_cache_sizes() {
-    if grep -q '^word --watch[-_]cache[-_]sizes' "$trial_dir/kube-apiserver/pod"; then
-        start_component kube-apiserver --etcd-prefix=/upgrade-cp-empty
-        await_component kube-apiserver apiserver_is_ready
-        kill_component kube-apiserver
-    fi
 }
 
 # read_all_objects REVISION: afterwards, the API server is ready for the other components.

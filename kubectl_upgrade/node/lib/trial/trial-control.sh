@@ -91,7 +91,7 @@ _start_control() {
     fi
     await_component etcd etcd_serves
     if [ "$1" != etcd ]; then
-        try_webhook_settings
+        validate_omitted_settings
         remove_webhooks
         for component in $kubernetes_components; do
             start_component "$component"

@@ -8,9 +8,7 @@ remove_webhooks() {
     _remove_stored_webhooks
     for server in kube-apiserver kube-apiserver-today; do
         [ -e "$trial_dir/$server/pod" ] || continue
-        if _has_audit_webhook "$server"; then
-            echo 'word --audit-webhook-config-file=' >>"$trial_dir/$server/pod"
-        fi
+        echo 'word --audit-webhook-config-file=' >>"$trial_dir/$server/pod"
         if _has_authorization_webhook "$server"; then
             # A flag without `=` has its value on the next line.
             sed -i '/^word --authorization-[a-z-]*$/,+1d; /^word --authorization-/d' "$trial_dir/$server/pod"
@@ -19,10 +17,11 @@ remove_webhooks() {
     done
 }
 
-# Call this before remove_webhooks. An API server has validated the flags and files of its webhooks when it starts to serve.
-try_webhook_settings() {
-    if _has_audit_webhook kube-apiserver || _has_authorization_webhook kube-apiserver; then
-        info "validating the settings of the audit and authorization webhooks; the trial does not call them"
+# The trial's API server has no webhooks and no watch cache, so it does not validate their flags and files. One that keeps them has
+# done so when it starts to serve, and needs no objects for that. Call this before remove_webhooks.
+validate_omitted_settings() {
+    if grep -Eq '^word --(watch.cache.sizes|audit.webhook)' "$trial_dir/kube-apiserver/pod" ||
+        _has_authorization_webhook kube-apiserver; then
         start_component kube-apiserver --etcd-prefix=/upgrade-cp-empty
         await_component kube-apiserver _apiserver_completes_handshake
         kill_component kube-apiserver
@@ -32,11 +31,6 @@ try_webhook_settings() {
 # With a blocking audit webhook, the response itself may never come.
 _apiserver_completes_handshake() {
     trial_curl --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '%{time_appconnect}' "$url/livez" | grep -q '[1-9]'
-}
-
-# _has_audit_webhook COMPONENT
-_has_audit_webhook() {
-    [ -n "$(trial_flag "$1" audit-webhook-config-file)" ]
 }
 
 # _has_authorization_webhook COMPONENT: in its flags, or in its AuthorizationConfiguration.
