@@ -143,8 +143,8 @@ def _beyond_limit(space: FreeSpace, needed: int, context: CheckContext) -> tuple
         return Level.BLOCKER, "the disk would fill up"
     # A resumed run has already written a part, such as its backup. Its actions measure before they write.
     level = Level.WARN if context.same_version or context.rollback or context.short_run_id else Level.BLOCKER
-    if context.uploads and space.collection_mib:
-        return level, "the kubelet would delete images that cannot be pulled again"
+    if context.uploads:
+        return level, "the kubelet may evict pods, or delete images that cannot be pulled again"
     unused = space.unused_images_mib
     if unused is None:
         return Level.WARN, "the kubelet may evict pods; the container runtime did not list its unused images"

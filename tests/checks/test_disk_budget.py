@@ -87,6 +87,7 @@ def test_with_uploads_no_image_may_be_collected():
     facts = one_disk("w1", 1500, unused=9000, collection=THRESHOLD + 1000)
     assert (levels(facts), levels(facts, uploads=True)) == ([], ["blocker"])
     assert levels(facts, uploads=True, rollback=True) == ["warn"]
+    assert levels(one_disk("w1", 100, unused=9000, collection=0), uploads=True) == ["blocker"]
 
 
 @pytest.mark.parametrize(
