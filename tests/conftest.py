@@ -12,7 +12,12 @@ from kubectl_upgrade.cli.terminal import suggested
 from kubectl_upgrade.simulation import loop
 from tests.support.async_tests import run_async_test
 
-pytest_plugins = ["pytester", "tests.support.golden.plugin", "tests.support.user_environment"]
+pytest_plugins = [
+    "pytester",
+    "tests.support.following.plugin",
+    "tests.support.golden.plugin",
+    "tests.support.user_environment",
+]
 
 # Property tests try the same inputs in every run. `--hypothesis-profile default` looks for new ones.
 settings.register_profile(

@@ -27,4 +27,4 @@ def where_the_plan_is(run: str) -> str:
 
 def plan_command(to: Version | str) -> str:
     """For an upgrade whose plan is not at hand. planner/plan_again.py has the command for one that is."""
-    return f"`kubectl upgrade-cp plan --to {to} -o new.yaml`, with the policy file and the flags of the upgrade"
+    return f"`kubectl upgrade-cp plan --to {to} -o FILE`, with the policy file and the flags of the upgrade"

@@ -29,6 +29,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support import following
 from tests.support.operator import Operator
 
 SHAPES = {"3 + 1": (3, 1, "v1.35.4"), "1 + 1": (1, 1, "v1.35.4"), "a patch": (3, 1, "v1.34.9")}
@@ -213,6 +214,8 @@ async def test_a_changed_value_is_named(pin: str, moment: str) -> None:
         await operator.apply(plan)
     lines = [line.strip() for line in refused.value.message.splitlines()[1:]]
     assert any(line.startswith(f"{change.field}: was ") for line in lines), lines
+    if pin == "cluster.from":
+        following.skip_last_message()  # no plan fits a kubeadm-config that is two minors behind a control plane
 
 
 @pytest.mark.slow

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from kubectl_upgrade.cli.new_plan_advice import with_plan_command
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.cleanup.abort import abort
 from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import Holder, hash_nonce, holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
-from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.model.errors import ApiError, LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RECORD_ANNOTATION, RUN_LABEL, TEST_POD_LABEL
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
@@ -28,6 +31,7 @@ from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
+from tests.support import following
 
 
 async def leftovers(model: ModelCluster) -> list[str]:
@@ -121,8 +125,7 @@ class Operator:
     async def apply(self, plan: Plan, take_over: str = "") -> History:
         """Apply the plan as a new process would."""
         self.stop = Stop()
-        world = self.world()
-        ready = await preflight(world, plan, take_over)
+        world, command = self.world(), ApplyCommand(take_over=take_over)
         apply_options = ApplyOptions(
             who=f"{self.name}@test",
             watch=self._watch,
@@ -130,7 +133,10 @@ class Operator:
             limits=self.limits,
             ignored_workloads=self.ignored,
         )
-        return await execute(world, ready, apply_options)
+        with self._heeding_advice(plan, command):
+            ready = await preflight(world, plan, take_over)
+            command.note_run_acquired()
+            return await execute(world, ready, apply_options)
 
     async def plan_and_crash(self, fault: Fault, plan: Plan | None = None, take_over: str = "") -> Plan:
         """Apply, by default a new plan, until the fault kills the client."""
@@ -144,13 +150,8 @@ class Operator:
         """Abort the run, and return what the command tells."""
         before = len(self.events)
         apply_options = ApplyOptions(who=f"{self.name}@test", watch=self._watch, stop=Stop())
-        await abort(
-            self.world(),
-            apply_options,
-            frozenset(leave_out),
-            run=run,
-            plan=plan,
-        )
+        with self._heeding_advice(plan):
+            await abort(self.world(), apply_options, frozenset(leave_out), run=run, plan=plan)
         return [event.line for event in self.events[before:] if isinstance(event, Note)]
 
     async def go_on(self, plan: Plan) -> History:
@@ -189,6 +190,27 @@ class Operator:
         found = await holder(simulated_world(self.model).cluster)
         assert found is not None
         return found.run
+
+    @contextmanager
+    def _heeding_advice(self, plan: Plan | None, command: ApplyCommand | None = None) -> Iterator[None]:
+        """Pass the notes and the error of a command to tests/support/following, as the program would print them."""
+        loop = asyncio.get_running_loop()
+        before, ending, failed = len(self.events), [], False
+        try:
+            yield
+        except UpgradeError as error:
+            ending = [str(error), with_plan_command(plan, error) if plan and command else error.fix]
+            failed = not isinstance(error, StoppedError)
+            # after a lost lock, only the next apply can find out what the other client has done
+            if command and error.resumable and not isinstance(error, LockedError):
+                ending.append(str(command.after(error)))
+            raise
+        finally:
+            notes = [event.line for event in self.events[before:] if isinstance(event, Note)]
+            scene = following.Scene(self.model, self.world, loop.time, plan, failed)
+            following.notice_message("\n".join(notes), scene)
+            if ending:
+                following.notice_message("\n".join(ending), scene)
 
     def _watch(self, event: Event) -> None:
         self.events.append(event)

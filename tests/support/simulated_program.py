@@ -8,21 +8,23 @@ from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.simulation.loop import VirtualLoop
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state import DirectoryState, default_root
+from tests.support import following
 
 
 class _Loop(VirtualLoop):
     """Starts at the given time, and writes the state directory without threads."""
 
-    def __init__(self, start):
+    def __init__(self, start, settle_seconds):
         super().__init__()
         self._virtual.now = start
+        self._settle_seconds = settle_seconds
 
     def run_until_complete(self, future):
         """Then let the cluster's controllers finish, because their tasks end with the loop."""
         try:
             return super().run_until_complete(future)
         finally:
-            super().run_until_complete(asyncio.sleep(120))
+            super().run_until_complete(asyncio.sleep(self._settle_seconds))
 
     def run_in_executor(self, _, function, *arguments):
         done = self.create_future()
@@ -33,22 +35,29 @@ class _Loop(VirtualLoop):
 class _Policy(asyncio.DefaultEventLoopPolicy):
     """Each command's loop continues at the time at which the previous one ended."""
 
-    last = None
+    def __init__(self, start, settle_seconds):
+        super().__init__()
+        self._start, self._last = start, None
+        self._settle_seconds = settle_seconds
 
     def new_event_loop(self):
-        self.last = _Loop(self.last.time() if self.last else 0)
-        return self.last
+        self._last = _Loop(self.time(), self._settle_seconds)
+        return self._last
+
+    def time(self):
+        return self._last.time() if self._last else self._start
 
 
 @contextmanager
-def connected_to(model, monkeypatch):
+def connected_to(model, monkeypatch, world=None, *, start=0, settle_seconds=120):
     """Connect every command to the cluster. $XDG_STATE_HOME decides which operator's machine it runs on."""
-    monkeypatch.setattr(
-        Connection, "world", lambda _: replace(simulated_world(model), state=DirectoryState(default_root()))
-    )
-    before = asyncio.get_event_loop_policy()
-    asyncio.set_event_loop_policy(_Policy())
+    world = world or (lambda: replace(simulated_world(model), state=DirectoryState(default_root())))
+    monkeypatch.setattr(Connection, "world", lambda _: world())
+    before, policy = asyncio.get_event_loop_policy(), _Policy(start, settle_seconds)
+    asyncio.set_event_loop_policy(policy)
+    following.CONNECTED.append(following.Scene(model, world, policy.time))
     try:
         yield model
     finally:
+        following.CONNECTED.pop()
         asyncio.set_event_loop_policy(before)
