@@ -163,7 +163,7 @@ class PodScheduling:
     def _refusal(self, error: ApiError) -> str:
         """The same text for all nodes, so that it can be reported once."""
         if error.status == HTTPStatus.FORBIDDEN and (denied := re.search(r"cannot (\w+) resource", error.message)):
-            return f"you lack the permission to {denied[1]} pods. Apply the roles that kubectl upgrade-cp rbac prints"
+            return f"you lack the permission to {denied[1]} pods. Apply the roles from kubectl upgrade-cp rbac"
         message = error.message.replace(pod_name(self.short_run_id, self.node, self.pulls_for), NAME_PREFIX)
         return f"the API server refuses the pod: {message}"
 
