@@ -127,11 +127,11 @@ class _OneHop:
 
     def _trials(self) -> Iterator[tuple[Step, StepId, str]]:
         """Each trial on a node that this hop changes, and why it would have no result."""
-        changed = {target.name for stage, targets in self.stages if not stage.is_harmless for target in targets}
+        changed = {target.name for stage, targets in self.stages if not stage.is_non_disruptive for target in targets}
         why = "the trial has not passed" if self.before_run else "this run's journal has no result of the trial"
         reached = self.before_run
         for stage, targets in self.stages:
-            if reached and not stage.is_harmless:
+            if reached and not stage.is_non_disruptive:
                 reached = False
                 why = f"the trial runs after the stage {stage.stage}, which changes the cluster; see the run's report"
             for planned in stage.steps:

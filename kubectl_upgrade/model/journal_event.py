@@ -100,7 +100,7 @@ class Adopted(JournalEvent):
 
 @_event("prepared")
 class Prepared(JournalEvent):
-    """Like `Adopted`, for a node on which the run has only run harmless stages."""
+    """Like `Adopted`, for a node on which the run has only run non-disruptive stages."""
 
 
 @_event("pause")

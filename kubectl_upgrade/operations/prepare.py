@@ -41,7 +41,9 @@ from kubectl_upgrade.world import World
 
 def stages_to_prepare(hop: Hop) -> list[Stage]:
     """The stages of a plan's first hop that `prepare` runs."""
-    return [stage for stage in takewhile(lambda one: one.is_harmless, hop.stages) if not stage.steps_of(BackupEtcd)]
+    return [
+        stage for stage in takewhile(lambda one: one.is_non_disruptive, hop.stages) if not stage.steps_of(BackupEtcd)
+    ]
 
 
 @dataclass(slots=True)

@@ -24,4 +24,4 @@ def overlapped_step(hop: Hop, stage: Stage) -> PlannedStep | None:
         return None
     # only a stage with a gate has verified that the other control planes are healthy
     step = next((planned for planned in previous.steps if not planned.step.RUNS_BEFORE_TURN), None)
-    return step if step and isinstance(step.step, KubeadmPreflight) and not previous.is_harmless else None
+    return step if step and isinstance(step.step, KubeadmPreflight) and not previous.is_non_disruptive else None

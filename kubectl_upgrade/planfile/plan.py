@@ -351,7 +351,7 @@ class Stage:
     steps: Annotated[tuple[PlannedStep, ...], Size(1, 100)]
 
     @property
-    def is_harmless(self) -> bool:
+    def is_non_disruptive(self) -> bool:
         """Are all steps non-disruptive? Such a stage needs no health gates."""
         return all(planned.step.NON_DISRUPTIVE for planned in self.steps)
 
@@ -404,7 +404,7 @@ class Stage:
     @property
     def works_on_pool(self) -> bool:
         """Does the stage change the workers of a pool, instead of only preparing them?"""
-        return isinstance(self.targets, PoolTargets) and not self.is_harmless
+        return isinstance(self.targets, PoolTargets) and not self.is_non_disruptive
 
     @property
     def steps_ahead(self) -> tuple[PlannedStep, ...]:

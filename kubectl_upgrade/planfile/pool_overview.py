@@ -119,7 +119,7 @@ def window_row(plan: Plan) -> str:
     """The maintenance window, with its stages if some that change nodes have another one. Empty if there is none."""
     stages: dict[str, dict[str, None]] = {}
     for stage in (stage for hop in plan.hops for stage in hop.stages):
-        if stage.window or (stage.targets != "cluster" and not stage.is_harmless):
+        if stage.window or (stage.targets != "cluster" and not stage.is_non_disruptive):
             stages.setdefault(str(stage.window or ""), {})[stage.stage] = None
     if len(stages) <= 1:
         return next(iter(stages), "")

@@ -61,7 +61,7 @@ def window_seconds_needed(stage: Stage, sequence: StageSequence | None) -> int:
 
 
 def _changes_nodes(stage: Stage) -> bool:
-    return isinstance(stage.targets, tuple) and not stage.is_harmless
+    return isinstance(stage.targets, tuple) and not stage.is_non_disruptive
 
 
 def _usual_seconds(stage: Stage) -> int:

@@ -28,7 +28,7 @@ def _stages(hop: Hop, files: Mapping[str, str]) -> tuple[Stage, ...]:
             return []
         return [Stage(stage=hook.NAME, targets="cluster", steps=(PlannedStep(hook(file=files[hook.NAME])),))]
 
-    first = next((index for index, stage in enumerate(stages) if not stage.is_harmless), len(stages))
+    first = next((index for index, stage in enumerate(stages) if not stage.is_non_disruptive), len(stages))
     return (*stages[:first], *own_stage(BeforeHop), *stages[first:], *own_stage(AfterHop))
 
 

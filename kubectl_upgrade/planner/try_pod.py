@@ -48,7 +48,7 @@ def _tested(stage: Stage, undrained: frozenset[str]) -> Stage:
 
 def _with_baseline(stages: tuple[Stage, ...], baseline: tuple[PlannedStep, ...], nodes: int) -> tuple[Stage, ...]:
     """Add the baseline to the last stage that prepares all nodes, or as a first stage if there is none."""
-    preparing = [stage for stage in stages if stage.is_harmless and _prepares_all(stage, nodes)]
+    preparing = [stage for stage in stages if stage.is_non_disruptive and _prepares_all(stage, nodes)]
     if not preparing:
         own = Stage(stage="pod-baseline", targets="all", parallel=True, at_once=at_once(nodes), steps=baseline)
         return (own, *stages)

@@ -14,7 +14,7 @@ from kubectl_upgrade.steps.targets import Target, Worker
 
 # stands for the time that a target spends outside its steps, in a stage that changes it
 GATE = "gate"
-# seconds for a step that the plan renames with `as`, and outside the steps of a harmless stage
+# seconds for a step that the plan renames with `as`, and outside the steps of a non-disruptive stage
 _SHORT = 1.0
 # a drain or a gate that took this much longer than the others was stuck, and says nothing about the next one
 _STUCK_SECONDS = 120
@@ -61,7 +61,7 @@ class DurationEstimate:
 
     def target(self, stage: Stage, *, control_plane: bool) -> float:
         """Expected seconds for one target of a stage, from its gate to its last step."""
-        gate = _SHORT if stage.is_harmless else self._step(GATE, control_plane=control_plane)
+        gate = _SHORT if stage.is_non_disruptive else self._step(GATE, control_plane=control_plane)
         return gate + self._steps(stage.steps, control_plane=control_plane)
 
     def stage(self, stage: Stage, targets: Sequence[Target]) -> float:

@@ -364,7 +364,7 @@ def _assert_drift_of_cp2(planned: tuple[Plan, Facts], progress: Progress, edit: 
     # without cp1, which kubeadm has finished
     alone = replace(plan, control_planes=plan.control_planes[1:2])
     three = replace(edit(facts), nodes=tuple(one for one in edit(facts).nodes if one.name not in {"cp1", "cp3"}))
-    before = {str(one) for one in stage_targets(alone) if one.stage.is_harmless}
+    before = {str(one) for one in stage_targets(alone) if one.stage.is_non_disruptive}
     refused = drift_of(alone, three, replace(progress, targets_done=progress.targets_done | before)).refused
     assert {drift.field.removeprefix("controlPlanes[cp2].") for drift in refused} - {"cluster.from"} == expected
 

@@ -139,7 +139,7 @@ def test_a_kubelet_a_minor_behind_is_drained_also_in_a_patch_upgrade(single: str
         load_checked(text.encode(), "p.yaml")
 
 
-def test_harmless_steps_may_run_on_all_nodes_at_once(three: str) -> None:
+def test_non_disruptive_steps_may_run_on_all_nodes_at_once(three: str) -> None:
     steps = "[{do: fetch-packages, with: {version: v1.35.4}}, {do: pull-images, with: {version: v1.35.4}}]"
     prepare = f"  - {{stage: prepare, targets: all, parallel: true, steps: {steps}}}\n"
     first = _stage(three, "first-control-plane")

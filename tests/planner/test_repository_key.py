@@ -38,7 +38,7 @@ def test_plans_that_download_packages_start_with_the_refresh(published: SigningK
     for plan in (make_plan(facts, TARGET, (), Options()), make_plan(facts, current, (), updates)):
         (hop,) = plan.hops
         refresh = stage_named(hop, "refresh-repository-key")
-        assert (refresh.targets, refresh.is_harmless) == ("all", True)
+        assert (refresh.targets, refresh.is_non_disruptive) == ("all", True)
         assert all(comes_before(hop, refresh.stage, stage.stage) for stage in hop.stages if stage is not refresh)
         assert "line: v1.35" in write(plan)
         assert check(plan) == []

@@ -104,7 +104,7 @@ def _work_done(plan: Plan, history: History) -> str:
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
     # nodes that an earlier run has upgraded are only prepared, and do not count
-    changed = {one.name for _, stage, targets in stages_of(plan) if not stage.is_harmless for one in targets}
+    changed = {one.name for _, stage, targets in stages_of(plan) if not stage.is_non_disruptive for one in targets}
     planned = {target.name for target in node_targets(plan)} & {*changed, *left_behind(plan)}
     finished = len(history.nodes_done(plan) & planned)
     nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")

@@ -21,9 +21,9 @@ from kubectl_upgrade.steps.targets import Managed, Worker
 
 
 async def pass_gate(run: Run, stage_target: StageTarget, phase: Phase) -> None:
-    """Wait until the target may be changed, or raise an error with the reason. Harmless stages have no gate."""
+    """Wait until the target may be changed, or raise an error with the reason. Non-disruptive stages have no gate."""
     hop, stage, target = stage_target
-    if not stage.is_harmless:
+    if not stage.is_non_disruptive:
         if isinstance(target, ControlPlane):
             await _control_plane_may_begin(run, target, phase)
         elif isinstance(target, Worker):

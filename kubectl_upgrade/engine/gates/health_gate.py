@@ -205,7 +205,9 @@ def _last_wide_change(run: Run) -> str | None:
 
     Empty before the first change. None once the run has moved on to workers, each of which only affects its own pods.
     """
-    stages = [(str(hop.id_of(stage)), stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_harmless]
+    stages = [
+        (str(hop.id_of(stage)), stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_non_disruptive
+    ]
     done = [(name, stage) for name, stage in stages if run.history.done_in[name] and not stage.follows_hop]
     if not done:
         return ""

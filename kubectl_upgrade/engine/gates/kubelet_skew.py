@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubectl_upgrade.engine.run_state.history import harmless_stages
+from kubectl_upgrade.engine.run_state.history import non_disruptive_stages
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
@@ -40,8 +40,8 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
 
 
 def _has_begun(run: Run, hop: Hop) -> bool:
-    harmless = harmless_stages(run.plan)
-    return any(one.stage_id not in harmless for one in run.history.begun_in(hop))
+    non_disruptive = non_disruptive_stages(run.plan)
+    return any(one.stage_id not in non_disruptive for one in run.history.begun_in(hop))
 
 
 async def _apiserver_versions(run: Run) -> set[Version]:

@@ -46,7 +46,7 @@ class _OnEveryNode:
 async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None:
     """Record what the node runs and offers. `phase` is the one in which this apply found it."""
     name, stage, records = stage_target.target.name, stage_target.stage, run.state(NodeRecords)
-    if stage.is_harmless or not isinstance(stage_target.target, ControlPlane | Worker):
+    if stage.is_non_disruptive or not isinstance(stage_target.target, ControlPlane | Worker):
         return
     earlier = records.unfinished.get(name)
     if earlier and earlier.subject != str(stage_target) and name not in records.recovering:

@@ -110,7 +110,7 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
         id=step_id,
         last=call.past.attempt(call.planned),
         stop=run.stop,
-        preparatory=call.stage_target.stage.is_harmless and not call.stage_target.stage.is_best_effort,
+        preparatory=call.stage_target.stage.is_non_disruptive and not call.stage_target.stage.is_best_effort,
         reboots="machine" in call.planned.step.RESTARTS,
         if_lost=lambda: if_lost(run, target),
         may_retry=lambda unit: run.campaign is None or run.campaign.may_retry(unit),

@@ -39,7 +39,7 @@ async def run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target])
         effect = f"{requests} wait" if held else "the API is unavailable"
         run.note(f"there is only one control plane: {effect} while it restarts")
     run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
-    if not stage.is_harmless:
+    if not stage.is_non_disruptive:
         await ensure_baseline(run)
     # until workers that an earlier apply left cordoned or down recover, maxUnavailable may allow no others
     unavailable = await _left_unavailable(run, stage, left)
@@ -49,7 +49,7 @@ async def run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target])
 
 async def _left_unavailable(run: Run, stage: Stage, left: Sequence[StageTarget]) -> set[str]:
     """Names of the workers that an earlier apply left cordoned or down."""
-    changed = frozenset() if stage.is_harmless else run.history.changed_nodes(run.plan)
+    changed = frozenset() if stage.is_non_disruptive else run.history.changed_nodes(run.plan)
     workers = [(one, one.target) for one in left if isinstance(one.target, Worker) and one.target.name in changed]
     nodes = await run.api(run.node_list.fresh) if workers else ()
     return {
@@ -169,7 +169,7 @@ def _can_be_prepared_later(run: Run, stage_target: StageTarget, error: UpgradeEr
     """
     if isinstance(error, StoppedError | LockedError) or not isinstance(stage_target.target, Worker):
         return False
-    return stage_target.stage.is_harmless and bool(run.history.changed_nodes(run.plan, stage_target.hop))
+    return stage_target.stage.is_non_disruptive and bool(run.history.changed_nodes(run.plan, stage_target.hop))
 
 
 def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: Sequence[UpgradeError]) -> None:

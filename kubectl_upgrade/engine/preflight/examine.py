@@ -65,7 +65,7 @@ class Examined:
     changed: frozenset[str]
     """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
     visited: frozenset[str]
-    """names of nodes that have units of the run, even if only of harmless stages"""
+    """names of nodes that have units of the run, even if only of non-disruptive stages"""
     finished: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     serving_certificates: tuple[str, ...] = ()
@@ -87,7 +87,7 @@ class Comparison:
     changed: frozenset[str]
     """names of nodes and rollouts that the run has started, according to its journal or to its marks on them"""
     visited: frozenset[str]
-    """names of nodes that have units of the run, even if only of harmless stages"""
+    """names of nodes that have units of the run, even if only of non-disruptive stages"""
     finished: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     half_done: frozenset[str]

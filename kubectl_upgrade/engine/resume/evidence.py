@@ -88,10 +88,10 @@ class Traces:
         )
         evidence = Evidence(
             prepares_ahead=stage.prepare_ahead,
-            started=bool(started) or subject in journal.targets_begun or (marked and not stage.is_harmless),
+            started=bool(started) or subject in journal.targets_begun or (marked and not stage.is_non_disruptive),
             health_recorded=self.health_records.get(name) == subject,
             step_in_turn=any(one in stage.steps_in_turn for one in started),
-            cordoned=drained or (name in self.cordoned and not stage.is_harmless),
+            cordoned=drained or (name in self.cordoned and not stage.is_non_disruptive),
             disruptive_action=any(self.is_disruptive_action(stage_target, one.step) for one in started),
             incomplete=name in self.unreadable and not self.journal_is_complete,
             done=subject in journal.targets_done,
@@ -132,7 +132,7 @@ class Traces:
     def _stages_by_node(self) -> Mapping[str, list[StageTarget]]:
         found = defaultdict(list)
         for one in stage_targets(self.plan):
-            if not one.stage.is_harmless:
+            if not one.stage.is_non_disruptive:
                 found[one.target.name].append(one)
         return found
 
@@ -142,7 +142,7 @@ async def read_phase(run: Run, stage_target: StageTarget) -> Phase:
     traces, (_, stage, target) = Traces.of(run), stage_target
     phase = traces.phase(stage_target)
     is_certain = phase is Phase.DONE or (phase is Phase.UNTOUCHED and traces.journal_is_complete)
-    if is_certain or stage.is_harmless or isinstance(target, WholeCluster):
+    if is_certain or stage.is_non_disruptive or isinstance(target, WholeCluster):
         return phase
     return (await _read_traces(run, target)).phase(stage_target)
 

@@ -41,7 +41,7 @@ class JournalState:
     adopted: set[str] = field(default_factory=set)
     """names of nodes that this run has changed, found by its marks on them instead of in its journal"""
     visited: set[str] = field(default_factory=set)
-    """the same for nodes on which it has only run harmless stages"""
+    """the same for nodes on which it has only run non-disruptive stages"""
     epoch: int = 1
     """the highest epoch that this journal's client has claimed"""
     taken_over: set[str] = field(default_factory=set)
@@ -262,21 +262,21 @@ class JournalState:
         return f"{verdict} {self.downtime.sentence(shared=self.shared)}".strip()
 
     def nodes_visited(self) -> frozenset[str]:
-        """Names of all targets that the run has started, even if only in a harmless stage."""
+        """Names of all targets that the run has started, even if only in a non-disruptive stage."""
         return frozenset(TargetId.parse(one).target for one in self.targets_begun) | self.adopted | self.visited
 
     def nodes_done(self, plan: Plan) -> frozenset[str]:
         """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
-        harmless = harmless_stages(plan)
+        non_disruptive = non_disruptive_stages(plan)
         done = map(TargetId.parse, self.targets_done - self.left)
-        return frozenset(one.target for one in done if one.stage_id not in harmless)
+        return frozenset(one.target for one in done if one.stage_id not in non_disruptive)
 
     def count_done(self, targets: frozenset[str]) -> int:
         """How many of these `hop/stage/target` are done, without workers that have left the cluster."""
         return len((targets & self.targets_done) - self.left)
 
     def changed_nodes(self, plan: Plan, hop: Hop | None = None) -> frozenset[str]:
-        """Names of nodes that the run has started to change, in this hop or in any. Stages that are harmless
+        """Names of nodes that the run has started to change, in this hop or in any. Stages that are non-disruptive
         or only wait do not count. Adopted nodes always count, because their stage is unknown.
         """
         unchanging = {one.id_of(stage) for one in plan.hops for stage in one.stages if not stage.changes_targets}
@@ -320,6 +320,6 @@ class History(JournalState):
         self.take(entry)
 
 
-def harmless_stages(plan: Plan) -> frozenset[StageId]:
+def non_disruptive_stages(plan: Plan) -> frozenset[StageId]:
     """The stages that only download, back up and test."""
-    return frozenset(hop.id_of(stage) for hop in plan.hops for stage in hop.stages if stage.is_harmless)
+    return frozenset(hop.id_of(stage) for hop in plan.hops for stage in hop.stages if stage.is_non_disruptive)

@@ -27,7 +27,7 @@ def hooks_run_at_their_moment(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 def _around_hops(resolved: ResolvedPlan) -> Iterator[Problem]:
     for hop in resolved.hops:
-        changing = [stage for stage in hop.stages if not stage.stage.is_harmless]
+        changing = [stage for stage in hop.stages if not stage.stage.is_non_disruptive]
         for stage in changing:
             for index, hook in stage.steps(BeforeHop, AfterHop):
                 if isinstance(hook, BeforeHop):

@@ -148,7 +148,7 @@ def skipped_clean_ups_are_made_up(resolved: ResolvedPlan) -> Iterator[Problem]:
 def _hops_for_control_planes(resolved: ResolvedPlan) -> Iterator[ResolvedHop]:
     """The hops of an upgrade, except one that leaves control planes alone which are already at its version."""
     for hop in resolved.upgrading_hops:
-        changes = any(stage.control_planes and not stage.stage.is_harmless for stage in hop.stages)
+        changes = any(stage.control_planes and not stage.stage.is_non_disruptive for stage in hop.stages)
         if changes or not are_upgraded(resolved.plan.control_planes, hop.hop.to):
             yield hop
 
