@@ -9,7 +9,7 @@ from kubectl_upgrade.checks.base import Check
 _MODULES = {
     "Versions and removed features": ("versions", "installers", "removed_apis", "removed", "feature_gates"),
     "Access to the nodes": ("node_access", "prerequisites"),
-    "Nodes and kubelets": ("nodes", "kubelets", "hosts"),
+    "Nodes and kubelets": ("nodes", "kubelets", "hosts", "disk_budget"),
     "Packages and images": ("packages", "repository_key", "downloads", "air_gap"),
     "Container runtimes": ("container_runtimes", "containerd"),
     "Control planes": ("control_plane_access", "certificates", "trials", "restarts", "virtual_ip"),

@@ -176,6 +176,7 @@ CHANGES = {
 ELSEWHERE = {
     "name", "uid", "address", "cordoned", "ready", "packages", "versions", "manifests", "etcd", "backup",
     "versions.kubelet_on_disk", "new_manifests", "storage_settings",
+    "etcd_build",  # only `download` reads it; the manifest's hash covers a change
 }  # fmt: skip
 # the plan cannot know which version of etcd kubeadm installs; the manifest's hash stands for it
 UNKNOWN_AFTER = {"versions.etcd"}
