@@ -99,7 +99,7 @@ def roll_back_from_a_new_shell(operator, directory):
     assert not back.exists()
     planned = operator.run("rollback", "-o", str(back), "--downloads-dir", str(directory / "downloads"))
     (suggested,) = lines_with(planned.stderr, "kubectl upgrade-cp apply")
-    plan, *flags = shlex.split(suggested.partition("kubectl upgrade-cp apply")[2])
+    *flags, plan = shlex.split(suggested.partition("kubectl upgrade-cp apply")[2])
     apply(operator, plan, flags, OLD)
 
 
