@@ -188,6 +188,12 @@ def test_a_released_state_folder_is_read(release, sample, state, tmp_path, monke
     restores = sum(work["step"] == "restore-manifests" for target in now["targets"] for work in target["works"])
     corrections = [point for point in now["etcd"] if point not in report["etcd"]]
     assert len(corrections) == 2 * restores
+    # a release with the stage clean-up has not counted an upgraded node as done before that stage
+    if any(stage["stage"].endswith("/clean-up") for stage in report["stages"]):
+        for node in report["targets"]:
+            if node["result"] == "begun" and node["planned"] - node["done"] == 1:
+                node["result"] = "done"
+                report["nodes"]["done"] += 1
     _assert_contains(now | {"etcd": [point for point in now["etcd"] if point not in corrections]}, report)
 
 
