@@ -49,7 +49,7 @@ echo "$*" >>/requests
 answer() { printf '%s\n%s' "$1" "${2:-200}"; }
 refuse() { echo "curl: ($1) $2" >&2 && exit "$1"; }
 case $url in
-    http://127.0.0.1:102*) [ ! -e /is/no-proxy ] || refuse 7 'Failed to connect' ;;
+    http://*:102*) [ ! -e /is/no-proxy ] || refuse 7 'Failed to connect' ;;
 esac
 case $url in
     *:10256/*)
@@ -57,6 +57,7 @@ case $url in
         [ "${url##*/}" = livez ] || [ ! -e /is/node-deleted ] || refuse 22 'The requested URL returned error: 503' ;;
     *:10249/metrics)
         [ ! -e /is/no-metrics ] || refuse 7 'Failed to connect'
+        [ "$url" = "http://$(cat /metrics-host):10249/metrics" ] || refuse 7 'Failed to connect'
         for series in queued_timestamp_seconds@IPv4 queued_timestamp_seconds@IPv6 timestamp_seconds@IPv4 \
             $([ -e /is/no-ipv6-rules ] || echo timestamp_seconds@IPv6); do
             echo "kubeproxy_sync_proxy_rules_last_${series%@*}{ip_family=\"${series#*@}\"} 1.79e+09"
@@ -88,6 +89,7 @@ FILES = {
     "/etc/resolv.conf": "search upgrade-cp-test-pods.svc.corp.test svc.corp.test\nnameserver 10.96.0.10\n",
     "/cni-error": CNI_ERROR,
     "/service": "10.96.0.1",
+    "/metrics-host": "127.0.0.1",
     "/cgroup": f"0::/kubepods/burstable/pod{UID}/pause\n",
     "/pace": "10",
 }
@@ -186,6 +188,14 @@ def test_a_kube_proxy_that_was_healthy_must_be_so_again(healthy: Machine, fault:
     golden.check(failed.text.splitlines()[0], "kube-proxy")
     healthy.must(failed.text.rpartition("sudo ")[2])
     assert try_pod(healthy).code == 0
+
+
+def test_the_metrics_of_kube_proxy_are_found_in_an_ipv6_cluster(worker: Machine) -> None:
+    worker.write("/metrics-host", "[::1]")
+    assert worker.act(*BASELINE) == Result(0, ALL_PASSED)
+    assert try_pod(worker) == Result(0, ALL_PASSED)
+    worker.must("touch /is/no-ipv6-rules")
+    assert try_pod(worker).code == 1
 
 
 def test_kube_proxy_is_compared_even_if_no_pod_can_start(worker: Machine) -> None:

@@ -86,18 +86,23 @@ dns_has_no_ready_pod() {
 }
 
 ask_kube_proxy() {
-    curl -q --silent --show-error --fail --noproxy '*' --max-time "$((2 * SLOWNESS))" "http://127.0.0.1:$1" </dev/null
+    curl -q --silent --show-error --fail --globoff --noproxy '*' --max-time "$((2 * SLOWNESS))" "http://$1" </dev/null
+}
+
+# In an IPv6 cluster, kube-proxy serves its metrics only on ::1.
+kube_proxy_metrics() {
+    ask_kube_proxy 127.0.0.1:10249/metrics || ask_kube_proxy '[::1]:10249/metrics'
 }
 
 # ip_families_with last|last_queued: print for how many IP families kube-proxy has completed or queued a sync. 0 without metrics.
 ip_families_with() {
-    ask_kube_proxy 10249/metrics 2>/dev/null | grep -c "^kubeproxy_sync_proxy_rules_$1_timestamp_seconds\S* [1-9]"
+    kube_proxy_metrics 2>/dev/null | grep -c "^kubeproxy_sync_proxy_rules_$1_timestamp_seconds\S* [1-9]"
 }
 
 # kube_proxy_is_healthy FAMILIES: a new kube-proxy passes /livez even if it cannot write any rules, so it must also have synced
 # this many IP families, or all that it has. /healthz would fail while the Node is being deleted. On failure, `why` has the reason.
 kube_proxy_is_healthy() {
-    why=$(ask_kube_proxy 10256/livez 2>&1 >/dev/null) || return 1
+    why=$(ask_kube_proxy 127.0.0.1:10256/livez 2>&1 >/dev/null) || return 1
     why="its metrics show an IP family whose rules it has never written"
     [ "$(ip_families_with last)" -ge "$1" ] || [ "$(ip_families_with last)" -ge "$(ip_families_with last_queued)" ]
 }
