@@ -5,7 +5,6 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 
 _PACKAGE = Path(__file__).parents[1]
@@ -29,9 +28,7 @@ def definitions(page: str) -> dict[str, str]:
 
 
 def read(name: str) -> str:
-    """The text of a page or section; empty if it does not exist. The directory is optional, and the paths that
-    earlier releases printed work too, such as docs/guides/install.md#uninstall.
-    """
+    """The text of a page or section, or "". The directory is optional, and the paths in stored plans work too."""
     stem, _, section = re.sub(r"^(docs/)?(guides/|reference/)?|\.md", "", name).replace("#", "/").partition("/")
     for page in _PAGES:
         if posixpath.basename(page) == stem:
@@ -41,7 +38,7 @@ def read(name: str) -> str:
 
 def _blocks(page: str) -> list[str]:
     markdown = re.sub(r"<!--.*?-->", "", _PAGES[page].read_text(encoding="utf-8"))
-    return _BLOCK.findall(_LINK.sub(partial(_describe_link, page), markdown))
+    return _BLOCK.findall(_LINK.sub(lambda link: _describe_link(page, link), markdown))
 
 
 def _section(blocks: list[str], anchor: str) -> Iterator[str]:

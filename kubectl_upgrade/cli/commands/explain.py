@@ -31,8 +31,7 @@ def explain(
         typer.Argument(
             metavar="NAME",
             autocompletion=explain_topics,
-            help="A check, step, stage, warning, field or term, or a page such as guides/troubleshooting. "
-            "If omitted, the checks, steps, stages and pages are listed.",
+            help="What to explain, such as quorum, hop or guides/rollback. If omitted, the main topics are listed.",
         ),
     ] = "",
     *,
@@ -40,8 +39,7 @@ def explain(
 ) -> None:
     """Explain a check, a step or a stage: what it reads or runs, what it prevents, and how to waive or undo it.
 
-    It also describes the warnings of a review, the fields of plans and policies, and the terms of the glossary, and
-    prints the guides and the reference. Does not contact the cluster.
+    It also explains warnings, fields and terms, and prints pages of the manual. Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planner.stages import STAGES
