@@ -46,7 +46,7 @@ def require_sudo_password(lab: Lab) -> str:
 def declare_mounts(lab: Lab) -> None:
     """The lab mounts these directories at every boot. Say so in fstab, so that a reboot needs no waiver."""
     for node in lab.nodes:
-        lab.run(node.name, "printf 'none /var/lib/%s none noauto 0 0\\n' containerd kubelet >>/etc/fstab")
+        lab.run(node.name, "printf 'none /var/lib/%s none nofail 0 0\\n' containerd kubelet >>/etc/fstab")
 
 
 def install_plugin(lab: Lab) -> None:
