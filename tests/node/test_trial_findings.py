@@ -131,10 +131,12 @@ def test_a_variable_that_only_the_kubelet_knows_is_no_wrong_setting(node):
         ("these checks of /readyz fail: kms-providers", "", 1),
         ("while setting up external-jwt-signer: context deadline exceeded", "", 1),
         ("error creating storage factory: context deadline exceeded", "remote error: tls: expired certificate", 1),
+        ("Internal error occurred: got unexpected nil transformer", "failed to create connection to unix socket", 1),
+        ("Error starting controllers: mask size is too small", "successfully acquired lease kube-system/leader", 1),
         ("", "", 1),
     ],
 )
-def test_no_control_excuses_a_silent_plugin_or_an_expired_certificate(node, error, log, code):
+def test_no_control_excuses_a_fault_that_a_running_process_survives(node, error, log, code):
     node.write("/trial/kube-apiserver/log", log)
     control = f"""UPGRADE_CP_PROVEN=' kube-apiserver'; not_tried() {{ exit 0; }}
         _start_control() {{ _in_control=yes; run_control kube-apiserver '{error}'; }}"""

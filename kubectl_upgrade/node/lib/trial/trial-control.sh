@@ -59,10 +59,10 @@ run_control() {
 }
 
 # _is_fault_of_node COMPONENT ERROR: these faults spare a running process, but not the next one. The trial uses the node's own KMS
-# plugin, token signer, certificates and hostPath volumes.
+# plugin, token signer, certificates and hostPath volumes. What fails only in a leader also spares a live follower.
 _is_fault_of_node() {
-    local path file
-    if printf '%s\n' "$2" | grep -Eqi 'kms|signer' || grep -Eaq 'certificate has expired|expired certificate' "$trial_dir/$1/log"; then
+    local path file logged='certificate has expired|expired certificate|failed to create connection to unix socket|acquired lease'
+    if printf '%s\n' "$2" | grep -Eqi 'kms|signer' || grep -Eaq "$logged" "$trial_dir/$1/log"; then
         return 0
     fi
     printf '%s\n' "$2" | grep -o '/[^ ":,\]*' | while read -r path; do
