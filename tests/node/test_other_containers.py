@@ -58,3 +58,19 @@ def test_only_containers_that_get_a_new_copy_are_stopped(bare, recreated, stoppe
 
     assert set(CONTAINERS) - set(bare.must(RUNNING).split()) == stopped
     bare.power_off(runtime)
+
+
+def test_a_termination_log_that_has_propagated_to_the_node_stops_no_service(bare):
+    """A service with a mount namespace of its own, as with PrivateTmp, has the node's mounts too."""
+    log = f"/var/lib/kubelet/pods/{KMS}/containers/plugin/1a2b3c4d"
+    bare.must(f"mkdir -p /pids /var/log/pods/kube-system_kms-cp1_{KMS} $(dirname {log}) && touch {log} /leaked")
+    bare.write("/service", "echo $$ >/pids/service; exec sleep 60")
+    running = bare.must(
+        f"""mount --bind {log} /leaked
+        unshare --mount sh /service >/dev/null 2>&1 &
+        until [ -n "$({RUNNING})" ]; do sleep 0.05; done
+        ({LOADED}; other_containers all | stop_containers) >/dev/null 2>&1
+        {RUNNING}
+        kill $!; umount /leaked"""
+    )
+    assert running.split() == ["service"]

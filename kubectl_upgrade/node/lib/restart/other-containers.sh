@@ -7,13 +7,16 @@
 include component-processes exchange-undo time-limits
 
 # Print `PID UID CONTAINER` for the main process of each container of a static pod. The kubelet mounts the termination log from
-# pods/UID/containers/NAME, and only static pods have a UID without dashes.
+# pods/UID/containers/NAME, and only static pods have a UID without dashes. The node's own processes are skipped: their mounts take
+# seconds to read on a large node. A log that has propagated to the node, from a Bidirectional mount of /dev, identifies no process.
 static_pod_processes() {
-    local pid pod_and_container parent
-    grep -Eos '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/[^/ ]+/' /proc/[0-9]*/mountinfo |
-        sed -E 's,^/proc/([0-9]+)/.*/([0-9a-f]{32})/containers/([^/]+)/$,\1 \2 \3,' | sort -u | while read -r pid pod_and_container; do
+    local pid uid container parent
+    find /proc/[0-9]*/ns/mnt ! -lname "mnt:?$(readlink /proc/self/ns/mnt | tr -cd 0-9)?" -printf '%h/../mountinfo\0' 2>/dev/null |
+        xargs -r -0 grep -EHos '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/[^/ ]+/' |
+        sed -E 's,^/proc/([0-9]+)/.*/([0-9a-f]{32})/containers/([^/]+)/$,\1 \2 \3,' | sort -u | while read -r pid uid container; do
         parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
-        [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] || echo "$pid $pod_and_container"
+        [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] ||
+            grep -Fq "/$uid/containers/$container/" /proc/self/mountinfo || echo "$pid $uid $container"
     done
 }
 
