@@ -34,7 +34,7 @@ class StaticPodJudge:
     machines: Mapping[str, Machine]
     notify: Callable[[str], None]
     _expected: defaultdict[str, set[Workload]] = field(default_factory=lambda: defaultdict(set))
-    _search_at: dict[str, float] = field(default_factory=dict)
+    _search_at: dict[Workload, float] = field(default_factory=dict)
 
     def expect(self, workload: Workload, nodes: Iterable[str]) -> None:
         """Note that the workload has run on these nodes. Other kinds than static pods are ignored."""
@@ -72,15 +72,15 @@ class StaticPodJudge:
         return [pod for pod in pods if pod is not None]
 
     async def _name_refusal(self, workload: Workload, node: str) -> None:
-        """Say once for each node why the API server does not show the pod. A mirror pod may also just be late."""
+        """Say why the API server does not show the pod, once for all nodes. A mirror pod may also just be late."""
         now = self.world.clock.monotonic()
-        if node not in self.machines or now < self._search_at.get(node, -inf):
+        if node not in self.machines or now < self._search_at.get(workload, -inf):
             return
-        self._search_at[node] = now + _SEARCH_AGAIN_SECONDS
+        self._search_at[workload] = now + _SEARCH_AGAIN_SECONDS
         host = (await probe_hosts(self.world.nodes, [self.machines[node]], ("health",)))[node]
         if isinstance(host, Unknown) or isinstance(host.health, Unknown) or host.health.rejection is None:
             return
         refusal = visible(host.health.rejection.text.replace('\\"', '"'))
         if f'-{node}"' in refusal:  # the name of a mirror pod
-            self._search_at[node] = inf
+            self._search_at[workload] = inf
             self.notify(f"{workload} is Ready on {node}, although the API server refuses its mirror pod: {refusal}")

@@ -6,7 +6,8 @@ import pytest
 
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS, Location
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.world import FactOutput
+from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.world import FactOutput, Machine
 from tests.support.drains import notes, options, upgraded_workers
 from tests.support.health_gate import finish, stop
 from tests.support.operator import Operator, when_noted, when_stage_begins, when_step_ends
@@ -85,13 +86,13 @@ async def test_a_control_plane_node_is_not_finished_while_its_api_server_is_unre
     await finish(operator, plan)
 
 
-def spoil_mirror_pod(model, fault):
-    pod = model.store.find(PODS, "etcd-cp1", "kube-system")
+def spoil_mirror_pod(model, fault, node="cp1"):
+    pod = model.store.find(PODS, f"etcd-{node}", "kube-system")
     if fault == "no status":
         pod["status"] = {"phase": "Pending"}
     else:
-        model.store.delete(Location(PODS, "kube-system", "etcd-cp1"), pod["metadata"]["uid"])
-    model.nodes["cp1"].kubelet.rejection = REFUSALS[fault]
+        model.store.delete(Location(PODS, "kube-system", f"etcd-{node}"), pod["metadata"]["uid"])
+    model.nodes[node].kubelet.rejection = REFUSALS[fault].replace("cp1", node)
 
 
 @pytest.mark.parametrize("fault", REFUSALS)
@@ -101,6 +102,23 @@ async def test_a_static_pod_that_its_kubelet_reports_as_ready_stops_nothing(faul
     when_step_ends(operator, "cp1", "kubeadm-apply", lambda: spoil_mirror_pod(operator.model, fault))
     assert lines_with(await finish(operator, plan), "All workloads", "healthy")
     assert len(lines_with(notes(operator), "kube-system/etcd", REFUSALS[fault])) == 1
+
+
+async def test_a_refusal_is_searched_for_on_one_node_only():
+    """A local load balancer runs on every worker, and each search is an ssh request."""
+    operator = Operator(sample(3, 1, "v1.34.4"))
+    machines = {name: Machine(name, operator.model.nodes[name].address) for name in ("cp1", "cp2", "cp3")}
+    for name in machines:
+        spoil_mirror_pod(operator.model, "no status", name)
+    said = []
+    await HealthReader(
+        world=operator.world(),
+        short_run_id="01234567",
+        control_planes=list(machines.values()),
+        notify=said.append,
+        machines=machines,
+    ).cluster()
+    assert len(said) == 1
 
 
 @pytest.mark.parametrize("reported", ["", 'static-pod cp1 kube-system etcd-cp1 {"phase":"Running"}'])
