@@ -110,8 +110,9 @@ class Connection(SshFlags, KubectlFlags):
             handler.setFormatter(EscapingFormatter("%(asctime)s %(message)s"))
             logging.basicConfig(handlers=[handler])
             logging.getLogger("kubectl_upgrade").setLevel(logging.INFO)
-        # the availability probe has its own connections and never retries: it must notice every failed request
-        probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=2, retry=False)
+        # the availability probe has its own connections and never retries: it must notice every failed request.
+        # Its reads and writes must not queue behind the list of Nodes that looks for DiskPressure.
+        probing = replace(options, request_timeout_seconds=_PROBE_SECONDS, connections=3, retry=False)
         credentials = Credentials(kubeconfig)
         # the rule for restricted sudo needs no password, so a demand for one means that the rule does not match
         shells = Ssh(ssh, None if installed else self.configured_password(settings))
