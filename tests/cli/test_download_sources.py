@@ -116,3 +116,9 @@ def test_a_key_that_apt_would_reject_stops_the_download(tmp_path, publisher, cop
     key = publisher.armored(copy).encode() if copy else b"<html>"
     with pytest.raises(PreflightError, match=f"/v1.35/.*{word}"):
         check_keys(tmp_path, publisher, {"v1.34": key, "v1.35": key})
+
+
+def test_a_malformed_armor_header_does_not_hang_the_download(tmp_path, publisher):
+    key = b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n" + b"_: " * 200 + b"_"
+    with pytest.raises(PreflightError):
+        check_keys(tmp_path, publisher, {"v1.34": key, "v1.35": key})

@@ -20,7 +20,7 @@ _SIGNS_DATA = 0x02
 _VERSION = b"\x04"
 _OLD_HEADER, _NEW_HEADER = 0x80, 0xC0
 _TWO_BYTES, _FIVE_BYTES = 192, 255
-_ARMORED = re.compile(rb"(?m)^-----BEGIN PGP (?:PUBLIC KEY BLOCK|SIGNATURE)-----\s+(?:\w+: .*\s+)*([A-Za-z0-9+/\s]+)")
+_ARMORED = re.compile(rb"(?m)^-----BEGIN PGP (?:PUBLIC KEY BLOCK|SIGNATURE)-----\s+(?:\w+: .*\n)*([A-Za-z0-9+/\s]+)")
 
 # the body of a key packet, and those of the signatures that follow it
 _SignedKey = tuple[bytes, list[bytes]]
