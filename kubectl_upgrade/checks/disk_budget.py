@@ -79,13 +79,16 @@ def _images_to_store(
 ) -> list[str]:
     """The name of each image that the node adds to those that it has, once for each version."""
     first = context.target
-    if node.control_plane:
+    if node.control_plane or context.uploads:
         first = next((later for later in context.intermediate_versions if later > config.kubernetes_version), first)
     new = [*needed_images(config, first), *(f"{name}:unknown" for name in unknown_images(config, first))]
     # the first drains move the current CoreDNS, possibly to a node that has never run it
     earlier = [image for image in needed_images(config, config.kubernetes_version) if "/coredns:" in image]
     earlier += (f"etcd:{tag}" for tag in context.etcd_tags.values() if isinstance(tag, str))
     images = [image for image in {*new, *earlier} if image.rpartition("/")[2] not in system.images]
+    if any(image.endswith(f":{first}") for image in system.images):
+        # `prepare` has downloaded this version, including the images whose tags only its kubeadm knows
+        images = [image for image in images if not image.endswith(":unknown")]
     images += new * (sets - 1)
     needed = (image for image in images if node.control_plane or is_worker_image(image))
     return [image.rpartition("/")[2].partition(":")[0] for image in needed]

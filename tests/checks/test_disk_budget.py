@@ -7,11 +7,15 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.checks.disk_budget import disk_room
+from kubectl_upgrade.model.download_index import DownloadIndex, VerifiedDownloads
 from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planner.check_context import context_of_options
 from kubectl_upgrade.rules import needed_images
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, free_space, with_etcd, with_host, with_system
+from tests.support.drains import options
 from tests.support.sample_facts import sample_facts
 
 IMAGES = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "etcd", "coredns")
@@ -81,6 +85,27 @@ def test_what_prepare_has_downloaded_is_not_counted_again():
     prepared = {"images": names, "write_mib": SIZES | {"packages": 0}}
     assert levels(one_disk("w1", 120, **prepared), planning=False) == ["warn"]
     assert levels(one_disk("w1", 119, **prepared), planning=False) == ["blocker"]
+
+
+@pytest.mark.parametrize(
+    ("target", "context", "later_images"),
+    [("v1.35.99", {}, 0), ("v1.36.3", {"uploads": True, "intermediate_versions": (Version.parse("v1.35.99"),)}, 250)],
+)
+def test_prepared_images_with_unknown_tags_are_not_counted_again(target, context, later_images):
+    config = sample_facts().kubeadm_config
+    running = [image.rpartition("/")[2] for image in needed_images(config, config.kubernetes_version)]
+    prepared = {"images": (*running, "kube-proxy:v1.35.99"), "write_mib": SIZES | {"packages": 0}}
+    for missing, expected in ((0, "warn"), (1, "blocker")):
+        facts = one_disk("w1", SIZES["installation"] + later_images - missing, **prepared)
+        assert [finding.level.value for finding in findings_of(facts, "disk-room", target, **context)] == [expected]
+
+
+def test_the_planner_tells_the_check_about_a_downloads_directory():
+    facts = one_disk("w1", 100, unused=3000)
+    offline = replace(facts, downloads=VerifiedDownloads(digest="", index=DownloadIndex()))
+    for given, expected in ((facts, "warn"), (offline, "blocker")):
+        (finding,) = disk_room.judge(given, context_of_options(options(), given, TARGET))
+        assert finding.level.value == expected
 
 
 def test_with_uploads_no_image_may_be_collected():
