@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
+from tests.support.checks import findings_of, with_host
 from tests.support.node.disks import CAPACITY_MIB, THRESHOLD_MIB, set_free_mib, set_unused_images
 from tests.support.node.etcd_backup import etcd, node, says
 from tests.support.node.machine import KEEP
+from tests.support.sample_facts import sample_facts
 
 __all__ = ["etcd", "node"]
+FIRST_WRITE = f"require_free_space {KEEP} {16 << 20} 'to download'"
 
 
 def write(machine, mib, keep=KEEP):
@@ -133,3 +138,16 @@ def test_downloaded_packages_need_no_more_space(node):
     assert "packages" in node.fact("system").write_mib
     node.write("/var/lib/upgrade-cp/keep-0000/kubeadm", "")
     assert "packages" not in node.fact("system").write_mib
+
+
+def test_a_worker_that_the_checks_did_not_sample_is_asked_for_its_whole_budget(node):
+    node.must("rm -f /etc/kubernetes/manifests/kube-apiserver.yaml")
+    node.program("kubelet", "#!/bin/sh\n" + "#" * (60 << 20))
+    set_unused_images(node, 0)
+    set_free_mib(node, THRESHOLD_MIB)
+    refused = node.run(f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; . $lib/action.sh; include require-space; {FIRST_WRITE}")
+    advised = int(re.findall(r"(\d+) MiB", Tag.FAILED.texts(refused.text.splitlines())[0])[-1])
+    set_free_mib(node, THRESHOLD_MIB + advised)
+    system = node.fact("system")
+    assert system.write_mib["packages"] >= 200
+    assert not findings_of(with_host(sample_facts(), "w1", system=system), "disk-room")

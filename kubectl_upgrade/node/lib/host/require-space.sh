@@ -51,7 +51,7 @@ has_free_space() {
     if [ $((free + unused - kib)) -ge "$threshold" ]; then
         outcome="the node may report DiskPressure, and the kubelet may delete its $((unused >> 10)) MiB of unused images"
     elif ! _is_recovery; then
-        why="$why: $outcome; with a reserve, $(((threshold + kib + reserve_kib - free + 1023) >> 10)) MiB more are needed"
+        why="$why: $outcome; with a reserve, $(((threshold + kib + $(advised_reserve_kib) - free + 1023) >> 10)) MiB more are needed"
         return 1
     fi
     if [ "$_warned_of_pressure" != "$outcome" ]; then

@@ -36,6 +36,19 @@ image_kib() {
     esac
 }
 
+# Print what to ask for beyond a write that does not fit. The checks sample the workers of a large cluster, so a worker's share has to
+# cover the rest of its hop, with the old and the new CoreDNS.
+advised_reserve_kib() {
+    if [ -e "$manifests/kube-apiserver.yaml" ]; then
+        echo "$reserve_kib"
+    else
+        report_write_sizes | awk '
+            $2 ~ /^(packages|installation|kube-proxy|reserve)$/ { kib += $3 }
+            $2 == "coredns" { kib += 2 * $3 }
+            END { print kib }'
+    fi
+}
+
 # Print `size WHAT KIB` for each kind of write, and `image NAME:TAG` for those of Kubernetes' images that are here.
 report_write_sizes() {
     local endpoint image_endpoint client images name data_directory
