@@ -68,3 +68,12 @@ def test_an_unknown_image_is_only_a_warning(offline):
     done = run(offline)
     assert done.code == 0
     golden.check(Tag.WARNING.texts(done.text.splitlines()), "sandbox image")
+
+
+def test_the_image_is_read_from_the_file_that_the_daemon_was_started_with(node):
+    containerd.import_pause(node)
+    node.must(f"mv {CONFIG} /etc/other.toml")
+    node.program("systemctl", containerd.SYSTEMCTL.replace("/containerd >", "/containerd --config /etc/other.toml >"))
+    containerd.restart(node, "2.2.1")
+    done = run(node, f"{READY}; require_sandbox_image; require_sandbox_image configured_sandbox_image")
+    assert (done.code, done.text) == (0, "")

@@ -1,7 +1,7 @@
 # This node's containerd, and what it uses that containerd 2 has removed. With a version as the argument (2.3 or 2.3.8), also what
 # the node's source offers. As for OS updates, only the node's own package lists are read.
 
-include binary-location common containerd-config containerd-registries containerd-service package-owner updates
+include binary-location common containerd-config containerd-registries containerd-service package-owner updates containerd-settings
 
 run_ctr() {
     timeout "$((5 * SLOWNESS))" ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null

@@ -24,11 +24,6 @@ find_containerd() {
     [ -n "$daemon_version" ]
 }
 
-# daemon_flag NAMES: print the value of a flag of the running daemon. NAMES is a regular expression.
-daemon_flag() {
-    tr '\0' '\n' <"$daemon/cmdline" | sed -En "/^--?($1)\$/{n;p;}; s/^--?($1)=//p" | tail -n 1
-}
-
 # tarball_url VERSION: print where this node downloads that release. If that is not configured, print why and return 1.
 tarball_url() {
     local binaries_file=/etc/upgrade-cp/containerd binaries_url_setting="$containerd_url_setting" error

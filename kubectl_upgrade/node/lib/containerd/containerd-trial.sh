@@ -100,5 +100,5 @@ _isolate_and_start() {
 
 case $0 in
     */lib/containerd-trial.sh) _isolate_and_start "$@" ;;
-    *) include containerd-config containerd-release containerd-service cri ;;
+    *) include containerd-config containerd-release containerd-service containerd-settings cri ;;
 esac

@@ -2,9 +2,18 @@
 
 include common probe-cache time-limits
 
-# Print containerd's configuration, including the files that it imports.
+# Print the configuration of the containerd that init has started, including the files that it imports.
 containerd_settings() {
-    cached containerd-config run_go 5 containerd config dump 2>/dev/null || cat /etc/containerd/config.toml 2>/dev/null
+    local daemon config=''
+    daemon=/proc/$(cached containerd-pid pgrep -xo -u 0 -P 1 --ns $$ --nslist mnt containerd 2>/dev/null) &&
+        config=$(daemon_flag 'config|c')
+    cached containerd-config run_go 5 containerd ${config:+--config "$config"} config dump 2>/dev/null ||
+        cat "${config:-/etc/containerd/config.toml}" 2>/dev/null
+}
+
+# daemon_flag NAMES: print the value of a flag of the process `daemon`, a directory in /proc. NAMES is a regular expression.
+daemon_flag() {
+    tr '\0' '\n' <"$daemon/cmdline" | sed -En "/^--?($1)\$/{n;p;}; s/^--?($1)=//p" | tail -n 1
 }
 
 # containerd_version BINARY: print 1.6.20 for 1.6.20~ds1 and for v1.6.20.
