@@ -16,29 +16,32 @@ from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.report.durations import GATE, DurationEstimate
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, PullImages, TryControlPlane
+from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages, TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target
+from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import Json
 
 # what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it
 _SECONDS_PER_GIB = 30
 _GIB, _MIB = 2**30, 2**20
-# how long a node of ordinary speed takes to report its facts; inferred from the lab's runs, not measured by itself
-_USUAL_ANSWER_SECONDS = 5
+# Nodes that report their facts within this time have needed about half of the typical durations in the lab
+_FAST_ANSWER_SECONDS = 5
 _MOST_SLOWNESS = 10
 # kubeadm has nothing to restart if the static pods have already been replaced
 _KUBEADM_AFTER_RESTART_SECONDS = 6
 # the line does not mention what adds less to a step
 _NOTICEABLE_SECONDS = 2
 # what `prepare` leaves nothing to do for, in the first hop
-_PREPARED_STEPS = FetchPackages, PullImages, UploadFiles, TryControlPlane
+_PREPARED_STEPS = FetchPackages, PullImages, PullEtcd, UploadFiles, TryControlPlane
+# what a fast CPU shortens, besides kubeadm's work. It does not help with downloads, reboots or waiting for pods
+_LOCAL_STEPS = InstallKubeadm, InstallKubelet, BackupEtcd, TryControlPlane, ForecastDrains
 _TYPICAL = "typical step durations"
 
 
@@ -65,7 +68,7 @@ def estimate(
                 parts = dict(_parts(stage, step, names, pace or Pace(), control_plane=control_plane))
             saved = 1 / len(plan.hops) if is_prepared and isinstance(step, _PREPARED_STEPS) else 0
             expected[step.NAME] = round(sum(parts.values()) * (1 - saved), 1)
-            basis |= {what: None for what, seconds in parts.items() if seconds >= _NOTICEABLE_SECONDS}
+            basis |= {what: None for what, seconds in parts.items() if abs(seconds) >= _NOTICEABLE_SECONDS}
         if (gate := timed.measured(GATE, control_plane=control_plane)) is not None:
             expected[GATE] = round(gate, 1)
         durations.expect(expected, control_plane=control_plane)
@@ -106,6 +109,8 @@ def _parts(
     stage: Stage, step: Step, targets: Sequence[str], pace: Pace, *, control_plane: bool
 ) -> Iterator[tuple[str, float]]:
     """What the duration of a step consists of, if no run has measured it."""
+    if control_plane and isinstance(step, TakePodBaseline) and not step.control_planes:
+        return
     restarted = control_plane and isinstance(step, KubeadmUpgrade) and bool(stage.steps_of(OneRestart))
     seconds: float = _KUBEADM_AFTER_RESTART_SECONDS if restarted else step.SECONDS[not control_plane]
     yield _TYPICAL, seconds
@@ -117,9 +122,13 @@ def _parts(
     restarts_etcd = control_plane and "etcd" in step.RESTARTS and not restarted
     if restarts_etcd or isinstance(step, BackupEtcd | TryControlPlane | ForecastDrains):
         yield f"{pace.etcd_bytes // _MIB} MiB in etcd", _SECONDS_PER_GIB * pace.etcd_bytes / _GIB
+    delay = pace.answer_seconds / _FAST_ANSWER_SECONDS
+    if delay and (step.WORK in {"kubeadm", "housekeeping"} or isinstance(step, _LOCAL_STEPS)):
+        # the deduction shrinks to nothing for nodes that need twice as long
+        yield "fast responses of the nodes", -seconds / 2 * min(max(2 - delay, 0), 1)
     if not isinstance(step, Hook):
         # about half of a step is waiting, which a slow CPU does not prolong
-        slowness = min((1 + pace.answer_seconds / _USUAL_ANSWER_SECONDS) / 2, _MOST_SLOWNESS)
+        slowness = min((1 + delay) / 2, _MOST_SLOWNESS)
         yield "slow responses of the nodes", seconds * max(slowness - 1, 0)
 
 

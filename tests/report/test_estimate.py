@@ -75,10 +75,34 @@ async def test_each_basis_prolongs_its_own_steps_and_is_named():
     with_data = longer(Pace(etcd_bytes=500 * MIB))
     assert {"backup-etcd", "try-control-plane", "replace-control-plane"} <= with_data
     assert not with_data & {"kubeadm-apply", "pull-images"}
-    assert longer(Pace(answer_seconds=20)) == typical.control_planes.keys() - {"drain-node"}
+    assert longer(Pace(answer_seconds=20)) == typical.control_planes.keys() - {"drain-node", "take-pod-baseline"}
     assert estimate(plan, Pace(grace_seconds={"w1": 600, "w2": 200})).others["drain-node"] == 200
     everything = Pace(grace_seconds={"w1": 600}, etcd_bytes=500 * MIB, answer_seconds=20)
     golden.check([typical.line, estimate(plan, everything).line], "500 MiB")
+
+
+# The upgrade benchmark on the EPYC, whose estimate shows that its nodes have responded within 5 s
+@pytest.mark.parametrize(("prepared", "real"), [((), 259), (("v1.37.3",), 188)])
+async def test_it_is_close_to_measured_upgrades_on_fast_nodes(prepared, real):
+    model = sample(3, 2, "v1.36.3")
+    plan = await Operator(model).plan("v1.37.3")
+    stages = tuple(stage for stage in plan.hops[0].stages if "etcd" not in stage.stage)  # it needed no patch of etcd
+    plan = replace(plan, hops=(replace(plan.hops[0], stages=stages),))
+    pace = Pace(grace_seconds={"cp1": 30, "w1": 30, "w2": 30}, answer_seconds=5, prepared=frozenset(prepared))
+    assert real < estimate(plan, pace).seconds < real * 1.5
+
+
+async def test_fast_nodes_shorten_neither_downloads_nor_drains_and_slow_nodes_nothing():
+    plan = await _plan()
+    typical = estimate(plan).control_planes
+
+    def shorter(answer_seconds):
+        steps = estimate(plan, Pace(answer_seconds=answer_seconds)).control_planes
+        return {step for step, seconds in steps.items() if seconds < typical[step]}
+
+    assert "replace-control-plane" in shorter(1)
+    assert not shorter(1) & {"fetch-packages", "pull-images", "drain-node"}
+    assert not shorter(10)
 
 
 async def test_kubeadm_is_quick_only_after_the_components_were_replaced():
@@ -130,7 +154,7 @@ async def test_it_leaves_out_what_prepare_has_done():
     after = await estimated()
     shorter = {step for step, seconds in after.control_planes.items() if seconds < before.control_planes[step]}
     assert shorter == {"fetch-packages", "pull-images", "try-control-plane"}
-    assert after.seconds < before.seconds - 30
+    assert after.seconds < before.seconds - 20
     golden.check(after.line, "prepare")
 
 
