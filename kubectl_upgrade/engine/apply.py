@@ -19,7 +19,7 @@ from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
-from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight
+from kubectl_upgrade.engine.ready_plan import ReadyPlan, close_if_ended_elsewhere, preflight
 from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_workers_missing_from_journal
 from kubectl_upgrade.engine.run_state import lock
@@ -75,12 +75,21 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
                 await run.history.record(apply_options.end_event(error, world.clock.now()))
                 if held is not None:
                     await publish_progress(run, ended=run.history.last_apply)
+            if isinstance(error, LockedError) and error.resumable and apply_options.campaign is None:
+                with suppress(UpgradeError):
+                    await _advise_if_ended_elsewhere(run, error)
             error.downtime = run.history.with_downtime()
         raise
     else:
         return run.history
     finally:
         await journal.close()
+
+
+async def _advise_if_ended_elsewhere(run: Run, error: LockedError) -> None:
+    """The next apply would refuse such a run."""
+    if not await lock.holder(run.world.cluster) and await close_if_ended_elsewhere(run.world, run.plan, run.history):
+        error.fix, error.resumable = "another client has ended this run; create a new plan if any work remains", False
 
 
 async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) -> lock.Holder:

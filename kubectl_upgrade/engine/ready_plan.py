@@ -142,8 +142,11 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: 
         return ReadyPlan(plan=plan, journal=journal, offline=True)
     if held is not None and (held.run, held.nonce_hash) != (journal.run, lock.hash_nonce(journal.nonce)):
         raise lock.locked_error(held)
-    if held is None and history.nodes_visited() and not history.ending:
-        await _require_not_ended(world, plan, history)
+    if held is None and await close_if_ended_elsewhere(world, plan, history):
+        raise PlanError(
+            f"run {journal.run[:8]} was ended elsewhere: its lock and its fences are gone",
+            fix="create a new plan for the remaining work",
+        )
     ending = history.ending or (held.ending if held is not None else "")
     if ending:
         return ReadyPlan(plan=plan, journal=journal, ending=ending, locked=held is not None)
@@ -153,12 +156,12 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: 
     return ReadyPlan(plan=plan, journal=journal, examined=examined, locked=held is not None)
 
 
-async def _require_not_ended(world: World, plan: Plan, history: History) -> None:
-    """PlanError if neither the lock nor a fence is left: another client took the run over and ended it."""
-    if all(not record.run for record in (await run_records(world, plan)).values()):
-        await history.record(journal_event.RunEnds("elsewhere"))
-        await history.journal.finish()
-        raise PlanError(
-            f"run {history.journal.run[:8]} was ended elsewhere: its lock and its fences are gone",
-            fix="create a new plan for the remaining work",
-        )
+async def close_if_ended_elsewhere(world: World, plan: Plan, history: History) -> bool:
+    """For a run without a lock: finish its journal if no fence is left either, because another client has ended it."""
+    if history.ending or not history.nodes_visited():
+        return False
+    if any(record.run for record in (await run_records(world, plan)).values()):
+        return False
+    await history.record(journal_event.RunEnds("elsewhere"))
+    await history.journal.finish()
+    return True

@@ -29,8 +29,10 @@ async def test_a_client_that_wakes_after_the_end_leaves_nothing(call: str, node:
     assert operator.model.faults.struck
     await operator.successor().apply(plan, take_over=await operator.run_id())
     assert not late.done()
-    with pytest.raises(LockedError):
+    with pytest.raises(LockedError) as refused:
         await late
+    if refused.value.resumable:  # the advice is to run apply again, which must not be refused
+        await operator.apply(plan)
     assert await leftovers(operator.model) == []
     assert stale_changes(operator.model) == ""
     assert_upgraded(operator.model)
