@@ -81,7 +81,7 @@ async def answer_of(world: World, found: Evidence) -> Answer:
     last, progress = _last_apply(found), _progress(found)
     answer = Answer(state=last.state, reason=last.reason, since=last.ended)
     if any(record and record.ending == "aborted" for record in (found.held, found.journal)):
-        answer = Answer(state="aborting", reason="an abort has started and not finished, so the run cannot continue")
+        answer = Answer(state="aborting", reason=lock.ABORTING)
     elif last.state == "running":
         answer = await _without_stop(world, found)
     if progress:

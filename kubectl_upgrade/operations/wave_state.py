@@ -60,6 +60,7 @@ async def _from_api(world: World, plan: Plan, campaign: str) -> ClusterState:
         if held is not None and held.plan == digest(plan):
             last = held.last_apply
             stop = f"{last.state}: {last.reason}" if last and last.state != "running" else "may have stopped"
+            stop = lock.ABORTING if held.ending == "aborted" else stop
             return replace(cluster, state="running", message=f"started by {held.who}; {stop}")
     if cluster.state == "pending" and _has_reached_target(plan, nodes):
         return replace(cluster, state="done", opens=None, message=f"the nodes are at {plan.cluster.to}")

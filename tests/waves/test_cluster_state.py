@@ -10,7 +10,7 @@ import pytest
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import RESULTS_PATH
 from kubectl_upgrade.operations.wave_state import cluster_state
-from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.campaigns import KILLED, fails, scheduler
@@ -60,3 +60,17 @@ async def test_a_retry_that_was_killed_still_counts_as_a_failure():
     assert await job.apply(await job.approval()) == KILLED
     found = await cluster_state(simulated_world(job.model), job.plan, "jan")
     assert (found.state, found.changed) == ("running", True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("campaign", ["", "jan"])
+async def test_an_unfinished_abort_replaces_the_reason_for_the_last_stop(campaign):
+    job = await scheduler(workers=1)
+    operator = Operator(job.model)
+    job.model.faults.add(fails("w1"))
+    assert await job.apply(name=campaign) == 5
+    assert "abort" not in (await cluster_state(simulated_world(job.model), job.plan, campaign)).message
+    job.model.faults.add(Fault(kind="client-kill", call="nodes.release"))
+    with pytest.raises(ClientKilled):
+        await operator.abort(run=await operator.run_id(), plan=job.plan)
+    assert "abort" in (await cluster_state(simulated_world(job.model), job.plan, campaign)).message

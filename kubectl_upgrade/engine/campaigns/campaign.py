@@ -111,7 +111,8 @@ async def read_campaign_state(world: World, plan: Plan, name: str = "") -> Clust
         await _confirm_versions(world, plan, result)
         return ClusterState(state=result.result, campaign=result.campaign, run=result.run, health=result.health)
     if held is not None:
-        return ClusterState(state="locked", run=held.run, at=held.step, message=str(held))
+        message = f"{lock.ABORTING}: {held}" if held.ending == "aborted" else str(held)
+        return ClusterState(state="locked", run=held.run, at=held.step, message=message)
     return ClusterState(state="pending", opens=_opens(world, _window_at(plan, "")))
 
 

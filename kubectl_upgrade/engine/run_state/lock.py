@@ -30,6 +30,7 @@ _NUMBER = re.compile(r"[0-9]{1,9}")
 _UNKNOWN = "unknown"
 # conflicts are rare: several targets write at the same moment, or the run is taken over
 _TRIES = 20
+ABORTING = "an abort has started and not finished, so the run cannot continue"
 
 
 @dataclass(frozen=True, slots=True)
