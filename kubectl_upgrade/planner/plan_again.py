@@ -118,6 +118,8 @@ def _is_confirmed(plan: Plan, flag: str, value: str = "") -> bool:
     # a value must not look like a flag, or be a place where a terminal's line is wrapped
     if value.startswith("-") or shlex.quote(value).endswith((",", ".", ":")) or len(value) > _LONGEST_VALUE:
         return False
+    if "\\" in value:  # in fish, it escapes the closing quote
+        return False
     if flag in _RISKY_SWITCHES:
         return bool(_RISKY_SWITCHES[flag](plan))
     if flag in _RISKY_VALUES:

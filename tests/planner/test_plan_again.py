@@ -88,6 +88,7 @@ def test_risks_that_a_plan_has_accepted_are_repeated(flags, tmp_path, monkeypatc
         "-f /dev/stdin",
         "--exclude --server=x",
         "--exclude w1.",
+        r"--select 'a\'",
     ],
 )
 def test_what_the_body_does_not_confirm_is_named_but_not_copied(plan, flags):
