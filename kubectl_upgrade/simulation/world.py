@@ -47,7 +47,7 @@ class VirtualClock:
         return self._last_read
 
     def now(self) -> datetime:
-        return self._client.cluster.epoch + timedelta(seconds=self._client.cluster.now)
+        return self._client.cluster.epoch + timedelta(seconds=self.monotonic())
 
     async def sleep(self, seconds: float) -> None:
         # a rounding error must not stop the virtual time in a loop that sleeps for what is left until a deadline

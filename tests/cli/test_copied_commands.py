@@ -1,5 +1,6 @@
 """A command that is copied from a message does what the operator has asked for."""
 
+import json
 import re
 import shutil
 from pathlib import Path
@@ -139,6 +140,32 @@ def test_a_pause_that_names_the_first_hop_is_the_only_one(tmp_path, monkeypatch)
     with simulated_cluster(tmp_path, monkeypatch, "v1.35.4"):
         plan("--via", "v1.36.8")
         assert copied(run(*APPLY, "--pause-after", "v1.36.8/prepare", code=8)) == list(APPLY)
+
+
+@pytest.mark.slow
+def test_a_pause_that_names_a_middle_hop_is_the_only_one(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.34.4"):
+        plan("--via", "v1.35.4", "--via", "v1.36.8")
+        assert copied(run(*APPLY, "--pause-after", "v1.36.8/prepare", code=8)) == list(APPLY)
+
+
+@pytest.mark.slow
+def test_a_requested_pause_is_kept_for_every_hop_after_a_takeover(tmp_path, monkeypatch):
+    with simulated_cluster(tmp_path, monkeypatch, "v1.34.4"):
+        plan()
+        run(*APPLY, "--pause-after", "add-ons", code=8)
+        monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "colleague"))
+        assert "v1.37.3/add-ons" in copied(run(*copied(run("status", "p.yaml")), "--yes", code=8))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("model")
+def test_json_progress_ends_with_the_exit_code_at_the_time_of_the_stop():
+    plan()
+    done = run_program(*APPLY, "--progress", "json", "--pause-after", "prepare")
+    *_, before, last = map(json.loads, done.stdout.splitlines())
+    assert (done.returncode, last["event"], last["exitCode"]) == (8, "ends", 8)
+    assert last["time"] >= before["time"]
 
 
 @pytest.mark.usefixtures("model")

@@ -109,6 +109,16 @@ def test_the_report_counts_finished_nodes_as_status_does(model):
     assert results == {"cp1": "done", "w1": "done", "w2": "failed"}
 
 
+@pytest.mark.slow
+@pytest.mark.usefixtures("model")
+def test_the_report_counts_no_node_that_the_plan_leaves_unchanged():
+    plan("--exclude", "w2")
+    run(*APPLY)
+    run("plan", "--to", "v1.37.3", "-o", "rest.yaml")
+    run("apply", "rest.yaml", "--yes")
+    assert json.loads(run("report", "-o", "json"))["nodes"] == {"done": 1, "planned": 1}
+
+
 def test_the_lock_cannot_put_paths_or_other_flags_into_the_command(model, tmp_path, monkeypatch):
     plan()
     run(*APPLY, "--pause-after", "prepare", code=8)

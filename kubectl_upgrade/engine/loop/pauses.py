@@ -30,13 +30,13 @@ def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
 def next_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> str:
     """The value of --pause-after once it is reached in this hop: the same stage of a later hop, if there is one.
 
-    Suggestions never name the first hop with that stage. An operator who does so wants only that pause.
+    An operator who names a hop wants only that pause. But suggestions name one too, so this looks for the stage without
+    a hop in earlier applies. After a takeover those are unknown, and a needless pause is better than a missing one.
     """
     hops = [other for other in run.plan.hops if any(same.stage == stage.stage for same in other.stages)]
     following = hops[hops.index(hop) + 1 :]
-    if not following or pause_after == str(hops[0].id_of(stage)):
-        return ""
-    return str(following[0].id_of(stage))
+    may_be_suggested = hop != hops[0] and (run.history.shared or stage.stage in run.history.pauses_requested)
+    return str(following[0].id_of(stage)) if following and (pause_after == stage.stage or may_be_suggested) else ""
 
 
 async def soak_and_pause(run: Run, hop: Hop, stage: Stage) -> None:

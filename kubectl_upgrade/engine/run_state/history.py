@@ -38,6 +38,8 @@ class JournalState:
     targets_done: set[str] = field(default_factory=set)
     targets_begun: set[str] = field(default_factory=set)
     pauses: set[str] = field(default_factory=set)
+    pauses_requested: set[str] = field(default_factory=set)
+    """the values of --pause-after in the applies of this journal"""
     adopted: set[str] = field(default_factory=set)
     """names of nodes that this run has changed, found by its marks on them instead of in its journal"""
     visited: set[str] = field(default_factory=set)
@@ -186,6 +188,7 @@ class JournalState:
                     self.estimate = event.estimate
                 self._applies += 1
                 self.last_apply = LastApply.decode(event.last_apply or "") or LastApply(command=self.last_apply.command)
+                self.pauses_requested.add(self.last_apply.command.pause_after)
             case journal_event.ApplyEnds():
                 self._take_stop(event, at)
             case journal_event.TakesOver():
