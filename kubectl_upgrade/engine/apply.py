@@ -1,4 +1,9 @@
-"""Apply a plan: check the cluster, take the lock and the fences, run the stages, clean up."""
+"""Applies a plan: takes the lock and the fences, runs the stages, and cleans up. `execute` is the entry point.
+
+A *run* is one execution of a plan, which may take several `apply` commands; its *journal* records the progress on the
+operator's machine. The *lock* is a Lease in the cluster, and a *fence* is a file that reserves a node for one client.
+A *takeover* continues a run without its journal. A *campaign* is a run that a scheduler repeats until it is done.
+"""
 
 from __future__ import annotations
 
@@ -60,10 +65,11 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
     run: Run | None = None
     held: lock.Holder | None = None
     try:
-        run = await open_run(world, ready.plan, journal, apply_options, ready.takeover.epoch if ready.takeover else 0)
+        previous_epoch = ready.takeover.epoch if ready.takeover else 0  # each takeover increases a run's epoch
+        run = await open_run(world, ready.plan, journal, apply_options, previous_epoch)
         held = await _take_lock(run, ready, apply_options)
         apply_options.note_run_acquired()
-        if ready.ending or held.ending:
+        if ready.ending or held.ending:  # an earlier command was interrupted while it finished or aborted this run
             await finish_ending(run, ready.ending or held.ending)
         else:
             await _require_not_finished(run, apply_options.campaign)
@@ -122,8 +128,8 @@ async def _open_journal(world: World, ready: ReadyPlan) -> Journal:
 
 async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limits) -> None:
     """Fence the nodes, run the stages, clean up."""
-    # the journal of a new run is complete, so it can prove that no node was changed
-    fresh = ready.journal is None and ready.takeover is None
+    is_new_run = ready.journal is None and ready.takeover is None
+    # The lock also lists the pauses that the run has reached on other machines.
     for pause in set(held.paused) - run.history.pauses:
         await run.history.record(journal_event.Pause(pause))
     try:
@@ -143,7 +149,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
     except UpgradeError as error:
         await look_at_outages(run)
         note_drained(run)
-        if fresh and not run.history.nodes_visited():
+        if is_new_run and not run.history.nodes_visited():  # only a new run's journal is certain to be complete
             await _clean_up_unchanged(run)
         elif run.campaign is not None:
             await record_stop(run, error)
@@ -179,11 +185,11 @@ async def _adopt(run: Run, examined: Examined) -> None:
 async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
     """Record the add-ons that the run has not upgraded. Nothing is recorded if the API refuses to list the add-ons."""
     with suppress(ApiError):
-        found = await run.api(
+        add_ons = await run.api(
             lambda: read_unmanaged_add_ons(run.world.cluster, run.plan.containerd), PREFLIGHT_RETRY_SECONDS
         )
-        found = replace(found, serving_certificates=examined.serving_certificates)
-        await run.history.record(found.as_event())
+        add_ons = replace(add_ons, serving_certificates=examined.serving_certificates)
+        await run.history.record(add_ons.as_event())
 
 
 async def _clean_up_unchanged(run: Run) -> None:
@@ -195,7 +201,7 @@ async def _clean_up_unchanged(run: Run) -> None:
 
 
 def _has_only_prepared(run: Run) -> bool:
-    """Whether a new run could take this one's place. It would stop again at a pause that this one has passed."""
+    """Whether nothing is lost if this run ends: it has changed no node, and passed no pause that would be repeated."""
     history = run.history
     return history.is_complete and not history.changed_nodes(run.plan) and not history.pauses
 

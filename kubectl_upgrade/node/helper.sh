@@ -1,5 +1,9 @@
 #!/bin/sh
-# Runs actions detached from the ssh connection, and records their results.
+# The client runs this script over ssh as `helper.sh VERB ARGUMENT…`; `main`, at the end, lists the verbs. Its main job is to run
+# actions, the scripts that change this node, as systemd units that survive the connection, and to record their results.
+#
+# A client identifies itself with three words: RUN is the ID of the upgrade, EPOCH increases whenever another client takes that
+# run over, and OWNER is the client's own ID. The comment above each verb's function reads `ARGUMENTS → ANSWER | OTHER ANSWER`.
 #
 # It is installed in BASE/bundle-HASH/, next to actions/. Its state is in BASE:
 #   fence                 RUN EPOCH OWNER: the only client that may change this node
@@ -11,6 +15,7 @@
 #   keep-RUN/             downloads and undo data of actions; the next run takes over keep-000…, which `prepare` fills
 # Backups outlive a run: /var/backups/upgrade-cp/RUN8-VERSION/ (actions/backup-etcd.sh).
 # A verb answers with one line `upgrade-cp: ANSWER` on stdout and exit 0; any other exit is a failure, explained on stderr.
+# Exit codes are those of sysexits.h. Descriptor 9 holds the lock on BASE, so `9<&-` keeps a child from inheriting that lock.
 set -u
 # /opt/bin is for systems with a read-only /usr
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
@@ -109,7 +114,7 @@ fence() {
     if [ -e "$base/fence" ]; then cat "$base/fence"; else echo none; fi
 }
 
-# UNIT → absent, running, exited N or interrupted
+# state_of UNIT: print absent, running, exited N or interrupted.
 state_of() {
     unit_state "$base/units/$1" "$1" || fail 69 "systemd does not say whether $1 runs"
 }
@@ -130,18 +135,18 @@ running_unit() {
 # may_replace HELD RUN EPOCH OWNER: may this run replace the current fence? Only if there is none, or it is that of
 # `prepare`, its own, or a lower epoch of the same run.
 may_replace() {
-    local lower
+    local held_epoch
     case $1 in
         none | "$preparation "* | "$2 $3 $4") return 0 ;;
-        "$2 "*) ;;
+        "$2 "*) ;; # another client of the same run: the epochs decide
         *) return 1 ;;
     esac
-    lower=${1#* }
-    lower=${lower%% *}
-    is_number "$lower" && [ "$lower" -lt "$3" ]
+    held_epoch=${1#* }
+    held_epoch=${held_epoch%% *}
+    is_number "$held_epoch" && [ "$held_epoch" -lt "$3" ]
 }
 
-# is_repair RUN: the ID of a repair has a fixed suffix (model/names.py). A repair takes precedence over any other kind of run.
+# is_repair RUN: the ID of a repair ends with "repair" in hexadecimal. A repair takes precedence over any other kind of run.
 is_repair() {
     case $1 in *726570616972) ;; *) return 1 ;; esac
 }
@@ -162,7 +167,7 @@ raise_fence() {
         record "$base/fence.suspended" "$held" || fail 74 "cannot write $base/fence.suspended"
     fi
     [ "$held" = "$1 $2 $3" ] || record "$base/fence" "$1 $2 $3" || fail 74 "cannot write $base/fence"
-    set -- "$base"/units/*/
+    set -- "$base"/units/*/ # $1 is now the first recorded unit, if there is any
     if [ -d "$1" ]; then answer raised; else answer raised unused; fi
 }
 
@@ -208,7 +213,7 @@ record_exit() {
     printf '%-8s\n' "$2" 1<>"$1/exit.reserved" && sync -d "$1/exit.reserved" && mv "$1/exit.reserved" "$1/exit" && sync -d "$1"
 }
 
-# UNIT FENCE ACTION ARGS…
+# begin UNIT FENCE ACTION ARGS…: record the start, then let systemd call this script again with the verb `run`.
 begin() {
     local unit="$1" held="$2" start_record message state oom_policy=''
     shift 2
@@ -224,8 +229,8 @@ action $*"
     # When the OOM killer ends one process, such as a trial's API server, systemd would stop the whole unit before it records an exit
     # code. Versions before 243 do not do that, and reject the property.
     [ -z "$(systemctl show --property=DefaultOOMPolicy --value </dev/null 2>/dev/null 9<&-)" ] || oom_policy="continue"
-    # The unit has normal CPU priority. A low one slows it down beside a busy API server, which loses as much throughput either way.
-    # `grep -q` and `head` close pipes early; a shell that ignores SIGPIPE prints an I/O error then
+    # The unit keeps the normal CPU priority: a lower one only slows the action down, and does not help a busy API server.
+    # SIGPIPE is not ignored, because the shell would print an I/O error whenever `grep -q` or `head` closes a pipe early.
     if ! message=$(systemd-run --quiet --collect --property=IgnoreSIGPIPE=no \
         ${oom_policy:+"--property=OOMPolicy=$oom_policy"} --unit="$unit" \
         /bin/sh "$bundle/helper.sh" run "$unit" "$@" </dev/null 2>&1 9<&-); then
@@ -239,7 +244,7 @@ action $*"
     answer started
 }
 
-# UNIT ACTION ARGS…, inside the unit
+# run UNIT ACTION ARGS…: run the action and record its exit code. Only systemd calls this verb, inside the unit.
 run() {
     local unit_record run action code
     check_unit "$1"
@@ -251,6 +256,7 @@ run() {
     exec 8>"$unit_record/lock" >>"$unit_record/output" 2>&1
     flock 8
     run=$(sed -n 's/^fence \([0-9a-f]*\) .*/\1/p' "$unit_record/start")
+    # the first action of a run takes over what `prepare` has downloaded
     if ! is_repair "$run" && [ ! -e "$base/keep-$run" ] && [ -e "$base/keep-$preparation" ]; then
         rm -rf "$base/keep-$preparation/trial-snapshot"* # that of a killed `prepare` may be days old
         rm -f "$base/keep-$preparation/upload-list"
@@ -305,7 +311,7 @@ await() {
         # the lock is free just before the action starts, and after it was killed
         [ "$state" != running ] || sleep 0.1
     done
-    # the client decides after each long wait whether the action is overdue
+    # After a wait of full length, the client decides whether the action is overdue. It allows more time on a slow node.
     if [ "$state" = running ] && [ "$2" = 30 ]; then measure_slowness && report_slowness; fi
     # it has started, and has ended without an exit code or a reboot: somebody has stopped or killed it
     if [ "$state" = interrupted ] && [ -e "$unit_record/output" ] &&
@@ -316,10 +322,10 @@ await() {
     if [ -e "$unit_record/output" ]; then tail -c "+$(($3 + 1))" "$unit_record/output" | head -c 65536; fi
 }
 
-# remove_leftovers RUN: remove the incomplete backups and the views of images that killed actions have left. A failure only wastes space.
+# remove_leftovers RUN: remove the incomplete backups and containerd's views of images that killed actions have left.
 remove_leftovers() {
-    local keep="$base/keep-$1" directory code action version id found=''
-    shift
+    local keep="$base/keep-$1" directory code action version id has_leftovers=''
+    shift # from here on, "$@" collects the names of the incomplete backups
     for directory in "$base"/units/*/; do
         code=''
         [ ! -e "$directory/exit" ] || read -r code _ <"$directory/exit"
@@ -327,12 +333,12 @@ remove_leftovers() {
         read -r _ action version id _ <<EOF
 $(grep '^action ' "$directory/start")
 EOF
-        case $action in try-control-plane | forecast-drains | backup-etcd) found=yes ;; esac
+        case $action in try-control-plane | forecast-drains | backup-etcd) has_leftovers=yes ;; esac
         if [ "$action" = backup-etcd ]; then
             set -- "$@" "$(printf '%.8s' "${id:-${directory##*/upgrade-cp-}}")-$version"
         fi
     done
-    if [ -n "$found" ]; then
+    if [ -n "$has_leftovers" ]; then
         timeout 30 env -i PATH="$PATH" LC_ALL=C UPGRADE_CP_KEEP="$keep" \
             /bin/sh "$bundle/actions/remove-leftovers.sh" "$@" </dev/null >/dev/null 2>&1 9<&-
     fi
@@ -360,6 +366,7 @@ release() {
         answer "busy $busy"
         return
     fi
+    # an interrupted replacement of the kubelet or the static pods has to be resolved before its undo data is deleted
     unfinished=$base/keep-$1/exchange/put-back.sh
     [ ! -e "$unfinished" ] || /bin/sh "$unfinished" settle ||
         fail 74 \
@@ -407,7 +414,7 @@ fetch() {
 
 # RUN EPOCH OWNER SHA256 BYTES PATH, and the file on stdin → held RUN EPOCH OWNER | received | refused WHY
 receive() {
-    local held keep="$base/keep-$1" partial found
+    local held keep="$base/keep-$1" partial checksum
     check_fence "$1" "$2" "$3"
     # a user whom sudo allows only this script must not choose what runs as root
     [ -e "$bundle.ours" ] && [ ! -d "$bundle/facts" ] || fail 77 "an installed bundle accepts no uploads"
@@ -421,8 +428,8 @@ receive() {
     # the receiver of a lost connection may still be running
     partial=$keep/uploads/$6.$$
     mkdir -p "${partial%/*}"
-    found=$(head -c "$5" | tee "$partial" | sha256sum)
-    if [ "${found%% *}" != "$4" ]; then
+    checksum=$(head -c "$5" | tee "$partial" | sha256sum)
+    if [ "${checksum%% *}" != "$4" ]; then
         answer "refused it does not have the checksum that the index lists"
     elif [ "$(stat -c %s "$partial")" = "$5" ] && sync -d "$partial" && mv "$partial" "$keep/uploads/$6"; then
         answer received
@@ -450,7 +457,7 @@ use_pipe() {
         "$@"
         return
     fi
-    { "$@" <&3 3<&- & } 3<&0
+    { "$@" <&3 3<&- & } 3<&0 # without this detour, a background command would read from /dev/null
     transfer=$!
     (
         while sleep 1 && action_holds_lock; do :; done
@@ -481,7 +488,7 @@ ask() {
 }
 
 main() {
-    case "${1-} $#" in
+    case "${1-} $#" in # the verb, and the number of arguments including the verb
         "present 1") answer present ;;
         "look "[2-9] | "look "[1-9][0-9] | "look "[1-9][0-9][0-9])
             # shellcheck source-path=SCRIPTDIR source=lib/restricted-facts.sh

@@ -1,9 +1,13 @@
-"""What the stages of upgrades, rollbacks and maintenance have in common."""
+"""The stages and steps that the plans of upgrades, rollbacks and maintenance share.
+
+A *hop* takes the cluster to one version, in *stages* that each run a list of *steps* on some nodes. An *order* builds
+the stages of one hop; each kind of hop has a subclass of `BaseOrder`. `_worker` lists the steps of a worker.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal, Self
 
@@ -33,7 +37,7 @@ from kubectl_upgrade.steps.waits import (
 )
 
 # The minimum number of workers that prepare at the same time, which applies to small clusters.
-_FEW = 2
+_MIN_AT_ONCE = 2
 
 
 def only_if(wanted: object, *steps: Step) -> tuple[PlannedStep, ...]:
@@ -53,7 +57,7 @@ def add_ons_seconds(nodes: int) -> int:
 
 def at_once(nodes: int) -> int:
     """How many workers prepare at the same time in a cluster of this size."""
-    return max(_FEW, min(PARALLEL, nodes // 10))
+    return max(_MIN_AT_ONCE, min(PARALLEL, nodes // 10))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,7 +103,11 @@ class BaseOrder:
 
     def _drains(self, control_planes: tuple[ControlPlane, ...]) -> bool:
         new_minor = any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
-        return self.drains_all or (new_minor and not self.skips_drains(control_planes)) or self._shrinks(control_planes)
+        return self._must_drain(control_planes, new_minor=new_minor)
+
+    def _must_drain(self, nodes: Sequence[ControlPlane | PoolNode], *, new_minor: bool) -> bool:
+        """A kubelet of a new minor version needs a drain, and so does one that may have less capacity for pods."""
+        return self.drains_all or (new_minor and not self.skips_drains(nodes)) or self._shrinks(nodes)
 
     def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
         return any(node.name in self.shrinking and node.name not in self.undrained for node in nodes)
@@ -114,7 +122,8 @@ class BaseOrder:
         """Stages that save the settings which kubeadm would overwrite. Nodes with the same settings share a stage."""
         alike = defaultdict[Names, list[str]](list)
         for node in nodes:
-            settings = self.settings.get(node, Names(()))._replace(dropped_gates=(dropped_gates or {}).get(node, ()))
+            feature_gates = dropped_gates.get(node, ()) if dropped_gates else ()
+            settings = self.settings.get(node, Names(()))._replace(dropped_gates=feature_gates)
             if any(settings):
                 alike[settings].append(node)
         for number, (settings, nodes_alike) in enumerate(alike.items(), 1):
@@ -152,11 +161,12 @@ class BaseOrder:
         return tuple(sorted({error for node in nodes for error in self.ignored.get(node.name, ())}))
 
     def _settled(self, version: Version) -> tuple[Step, ...]:
+        """The steps that wait until a control plane node, and its etcd member, are healthy at this version."""
         etcd = (WaitEtcd(members=self.members),) if self.stacked_etcd else ()
         return (WaitControlPlane(version=version), *etcd)
 
     def _add_ons(self) -> tuple[PlannedStep, ...]:
-        """The first worker prepares during the last step, and needs kubelet-config for that."""
+        """The steps of the add-on stage. The first worker prepares during the last one, and needs kubelet-config."""
         return planned_steps(WaitKubeletConfigAccess(), self._wait_add_ons())
 
     def _wait_add_ons(self) -> WaitAddOns:
@@ -188,24 +198,24 @@ class BaseOrder:
             yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)
 
     def _worker(self, pool: Pool) -> tuple[Step, ...]:
-        if self.from_ == self.to or ({*kubelets_of(pool)} == {self.to} and pool.programs is None):
+        """The steps of each worker in the pool."""
+        is_up_to_date = set(kubelets_of(pool)) == {self.to} and pool.programs is None
+        if self.from_ == self.to or is_up_to_date:  # there is nothing to install
             return self._drained((), self.pool_options.on_drain_timeout)
-        left = flags_left(pool.kubelet, self.to)
-        replace: tuple[Step, ...] = (
+        switch: tuple[Step, ...] = (
             ReplaceKubelet(version=self.to),
             # before the test pod, because the package may upgrade the CNI plugins
             InstallKubelet(version=self.to, back=self._is_rollback),
             WaitNode(version=self.to),
         )
-        new_minor = needs_drain(pool.kubelet, self.to)
-        if self.drains_all or (new_minor and not self.skips_drains(pool.nodes)) or self._shrinks(pool.nodes):
-            replace = self._drained(replace, self.pool_options.on_drain_timeout)
+        if self._must_drain(pool.nodes, new_minor=needs_drain(pool.kubelet, self.to)):
+            switch = self._drained(switch, self.pool_options.on_drain_timeout)
         # everything that does not disrupt the node runs before its drain
         prepare: list[Step] = [InstallKubeadm(version=self.to, back=self._is_rollback)]
-        if left:
-            prepare.append(CleanKubeletFlags(flags=left))
+        if obsolete_flags := flags_left(pool.kubelet, self.to):
+            prepare.append(CleanKubeletFlags(flags=obsolete_flags))
         prepare.append(PrepareKubelet(version=self.to, ignore_preflight_errors=self._ignored(pool.nodes)))
-        return (*prepare, *replace)
+        return (*prepare, *switch)
 
     def _kubelet(self) -> tuple[Step, ...]:
         """Replace the kubelet of a control plane whose static pods kubeadm has replaced."""
@@ -216,6 +226,7 @@ class BaseOrder:
         )
 
     def _drained(self, steps: tuple[Step, ...], on_timeout: Literal["stop", "skip-node"] = "stop") -> tuple[Step, ...]:
+        """Put these steps between drain-node and uncordon-node."""
         drain = DrainNode(
             timeout_seconds=self.drain_seconds or DRAIN_SECONDS,
             max_timeout_seconds=None if self.drain_seconds else drain_cap_seconds(None, self.pool_options.window),

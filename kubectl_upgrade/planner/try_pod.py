@@ -1,4 +1,8 @@
-"""Adds the test pod to a plan: its baseline before the first change, and the test after nodes were changed."""
+"""Adds the steps that test whether a changed node can still start a pod.
+
+`try-pod` starts a test pod after a node's change. `take-pod-baseline` does so before the first change of the run, so
+that a node is not blamed for what has never worked.
+"""
 
 from __future__ import annotations
 
@@ -14,36 +18,38 @@ from kubectl_upgrade.steps.traits import changes_kubelet
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode
 
-_TEST = planned_steps(TryPod(every_worker=True, final=True))
+_WORKER_TEST = planned_steps(TryPod(every_worker=True, final=True))
 _CONTROL_PLANE_TEST = planned_steps(TryPod(every_worker=True, control_planes=True))
 
 
 def with_pod_test(
     hops: tuple[Hop, ...], nodes: int, undrained: frozenset[str], *, only_control_planes: bool
 ) -> tuple[Hop, ...]:
-    """Test pods in every stage that restarts the kubelets or machines of a pool. `nodes`: how many the cluster has.
-
-    A cluster with `only_control_planes` gets the baseline if they are drained, because their pods must start again.
-    Control planes that are `undrained` are tested too, because their running pods would hide that no new one starts.
-    """
-    tested = tuple(replace(hop, stages=tuple(_tested(stage, undrained) for stage in hop.stages)) for hop in hops)
-    if tested == hops and not (only_control_planes and any(hop.steps_of(DrainNode) for hop in hops)):
+    """Add the test to every stage that needs it, and the baseline to the first hop. `nodes` is the cluster's size."""
+    tested = tuple(replace(hop, stages=tuple(_with_test(stage, undrained) for stage in hop.stages)) for hop in hops)
+    # A cluster without workers has no test, but needs the baseline if it is drained: its pods must start again.
+    drains_without_workers = only_control_planes and any(hop.steps_of(DrainNode) for hop in hops)
+    if tested == hops and not drains_without_workers:
         return hops
     on_control_planes = any(step.control_planes for hop in tested for step in hop.steps_of(TryPod))
     baseline = planned_steps(TakePodBaseline(required=True, control_planes=on_control_planes))
-    return (replace(tested[0], stages=_with_baseline(tested[0].stages, baseline, nodes)), *tested[1:])
+    first, *others = tested
+    return (replace(first, stages=_with_baseline(first.stages, baseline, nodes)), *others)
 
 
-def _tested(stage: Stage, undrained: frozenset[str]) -> Stage:
-    """Add try-pod before uncordon-node. Without a drain, it follows the wait for the node, or ends a control plane."""
+def _with_test(stage: Stage, undrained: frozenset[str]) -> Stage:
+    """Add try-pod to a stage that restarts workers, or that replaces the kubelets of undrained control planes."""
     kinds = [type(entry.step) for entry in stage.steps]
-    if isinstance(stage.targets, tuple) and undrained.issuperset(stage.targets) and stage.has(changes_kubelet):
+    is_undrained_control_plane = isinstance(stage.targets, tuple) and undrained.issuperset(stage.targets)
+    if is_undrained_control_plane and stage.has(changes_kubelet):
+        # Its pods keep running, which would hide that no new one can start.
         index = kinds.index(UnmarkNode)
         return replace(stage, steps=(*stage.steps[:index], *_CONTROL_PLANE_TEST, *stage.steps[index:]))
     if not stage.works_on_pool or not stage.steps_of(WaitNode, WaitMachine):
         return stage
+    # Test a worker before it is uncordoned. Without a drain, test it as soon as it is Ready.
     index = kinds.index(UncordonNode) if UncordonNode in kinds else kinds.index(WaitNode) + 1
-    return replace(stage, steps=(*stage.steps[:index], *_TEST, *stage.steps[index:]))
+    return replace(stage, steps=(*stage.steps[:index], *_WORKER_TEST, *stage.steps[index:]))
 
 
 def _with_baseline(stages: tuple[Stage, ...], baseline: tuple[PlannedStep, ...], nodes: int) -> tuple[Stage, ...]:
@@ -58,6 +64,6 @@ def _with_baseline(stages: tuple[Stage, ...], baseline: tuple[PlannedStep, ...],
 
 
 def _prepares_all(stage: Stage, nodes: int) -> bool:
-    """Without workers, the stage that downloads packages lists the control planes."""
+    """Whether the stage runs on all nodes. Without workers, the download stage lists them by name instead of `all`."""
     lists_all = isinstance(stage.targets, tuple) and len(stage.targets) == nodes
     return stage.targets == "all" or (lists_all and bool(stage.steps_of(FetchPackages)))

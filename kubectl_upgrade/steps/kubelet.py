@@ -1,4 +1,8 @@
-"""Steps that replace or restart the kubelet, remove obsolete flags, and choose the API server it connects to."""
+"""Steps that replace or restart the kubelet, remove obsolete flags, and choose the API server it connects to.
+
+`@step` declares what a step does to a node, and its docstring goes into the manual. `action` names the script in
+`node/actions/` that does the work, with its arguments and its timeout in seconds. `effects` lists what that changes.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored_errors_argum
 from kubectl_upgrade.steps.targets import NodeTarget
 
 _POD_INFRA = "pod-infra-container-image"
-# flags that only the kubeadm of this minor removes from that file when it upgrades a node
+# minor version → the flags that only its kubeadm removes from kubeadm-flags.env when it upgrades a node
 # 1.35: https://github.com/kubernetes/kubernetes/pull/133778; gone again in 1.36: kubernetes/kubeadm#3108
 _CLEANED_BY = {(1, 35): (_POD_INFRA,)}
 Flag = Annotated[str, OneOf((_POD_INFRA,))]
@@ -214,9 +218,6 @@ class KubeletViaOwnApiserver(Step):
 
 def flags_left(kubelet: Version, to: Version) -> tuple[str, ...]:
     """The flags that the new kubelet rejects, and that remain if a node skips the minor version that removes them."""
-    skipped = (
-        flags
-        for minor, flags in sorted(_CLEANED_BY.items())
-        if (kubelet.major, kubelet.minor) < minor < (to.major, to.minor)
-    )
-    return tuple(flag for flags in skipped for flag in flags)
+    old_minor, new_minor = (kubelet.major, kubelet.minor), (to.major, to.minor)
+    skipped_minors = [minor for minor in sorted(_CLEANED_BY) if old_minor < minor < new_minor]
+    return tuple(flag for minor in skipped_minors for flag in _CLEANED_BY[minor])

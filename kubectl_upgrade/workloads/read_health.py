@@ -1,4 +1,9 @@
-"""Reads what a cluster serves: pods, Nodes and their devices, CSI drivers, APIServices and the endpoint."""
+"""Reads what a cluster serves, and returns it as a `Health` that the gates compare with the *baseline* before the run.
+
+A `Workload` is anything that serves: the pods of one controller, but also a Node, a driver or an APIService. Each of
+its instances is a `Replica`. Its `Owner` is its controller's desired state, and a *revision* is a pod template.
+A list that RBAC forbids is None, and its kind is reported as `unread` instead of as unhealthy.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +68,8 @@ CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
 # v1 is served from Kubernetes v1.34. Before that, a cluster may have enabled a beta version
 _RESOURCE_SLICES = [f"/apis/resource.k8s.io/{version}/resourceslices" for version in ("v1", "v1beta2", "v1beta1")]
 _PODS = "/api/v1/pods"
-# More than one node has pods in: by default, it runs at most 110 pods. Above this, one list of all pods is cheaper.
+# Above this many namespaces, one list for the whole cluster is cheaper than a list for each. The workloads of a single
+# node stay below it, because a node runs at most 110 pods by default.
 _MOST_NAMESPACES = 120
 _LISTS_AT_ONCE = 8
 _WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, DRA_DRIVER, API_SERVICE, ENDPOINT.kind})
@@ -93,7 +99,7 @@ class HealthReader:
     pdbs: SharedList[Maybe[tuple[PdbMatcher, ...]]] = field(init=False)
     """all PodDisruptionBudgets"""
     readiness: Readiness | None = None
-    """sees the lists of pods"""
+    """receives every list of pods, to measure the downtime of workloads"""
     _selectors: PodSelectors = field(default_factory=PodSelectors)
 
     def __post_init__(self) -> None:
@@ -101,10 +107,10 @@ class HealthReader:
         self.static_pods = StaticPodJudge(self.world, self.control_planes, self.machines, self.notify)
 
     async def cluster(self, baseline: Baseline | None = None) -> Health:
-        """The whole cluster. Owners are read where pods of the baseline are missing."""
-        has_dra = baseline is None or any(one.kind == DRA_DRIVER for one in baseline.served)
+        """Read the whole cluster, and the owners of those workloads that have fewer pods than in the baseline."""
+        has_dra = baseline is None or any(workload.kind == DRA_DRIVER for workload in baseline.served)
         requested_at = self.world.clock.now().timestamp()
-        nodes, pods, drivers, slices, services, endpoint = await _all(
+        nodes, pods, csi, dra, services, endpoint = await _all(
             self.world.cluster.list_mapped("/api/v1/nodes", node_health, shape=NodeHealthShape),
             self._pods(_PODS),
             self._list(CSI_NODES, csi_drivers),
@@ -112,25 +118,24 @@ class HealthReader:
             self._list(API_SERVICES, api_service),
             self._endpoint(),
         )
-        lists = {POD: pods, CSI_DRIVER: drivers, DRA_DRIVER: slices, API_SERVICE: services}
-        unread = {kind for kind, found in lists.items() if found is None}
+        lists = {POD: pods, CSI_DRIVER: csi, DRA_DRIVER: dra, API_SERVICE: services}
+        unread = {kind for kind, items in lists.items() if items is None}
         if pods is None and baseline is not None:
             unread |= {workload.kind for workload in baseline.served} - _WITHOUT_PODS
-        of_nodes = chain.from_iterable(chain((one.instances for one in nodes), drivers or ()))
-        instances = chain(of_nodes, pods or (), slices or (), services or (), endpoint)
+        of_nodes = chain.from_iterable(node.instances for node in nodes)
+        instances = chain(of_nodes, *(csi or ()), pods or (), dra or (), services or (), endpoint)
+        run_id = self.short_run_id
         health = Health(
             instances=_grouped(instances if pods is None else await self.static_pods.corrected(instances)),
-            node_uids=frozenset(one.uid for one in nodes),
+            node_uids=frozenset(node.uid for node in nodes),
             unread=frozenset(unread),
-            cordoned=frozenset(one.name for one in nodes if one.cordoned_by == self.short_run_id),
-            cordoned_by_others=frozenset(
-                one.name for one in nodes if one.cordoned and one.cordoned_by != self.short_run_id
-            ),
-            in_process=frozenset(one.name for one in nodes if one.labelled_by == self.short_run_id),
+            cordoned=frozenset(node.name for node in nodes if node.cordoned_by == run_id),
+            cordoned_by_others=frozenset(node.name for node in nodes if node.cordoned and node.cordoned_by != run_id),
+            in_process=frozenset(node.name for node in nodes if node.labelled_by == run_id),
         )
         self._selectors.note_namespaces(health)
         if baseline:
-            health = await self.with_owners(health, baseline.served, {one.name for one in nodes})
+            health = await self.with_owners(health, baseline.served, {node.name for node in nodes})
         if self.readiness and pods is not None:
             await self.readiness.see_workloads(health, requested_at, is_cluster=True)
         return health
@@ -141,37 +146,36 @@ class HealthReader:
         `drivers_of`: the kinds of drivers to read.
         """
         requested_at = self.world.clock.now().timestamp()
+        wants_csi, wants_dra = CSI_DRIVER in drivers_of, DRA_DRIVER in drivers_of
         try:
-            node, pods, drivers, slices = await _all(
+            node, pods, csi, dra = await _all(
                 self.world.cluster.get(f"/api/v1/nodes/{name}"),
                 self._list(_PODS, lambda pod: pod, fields=f"spec.nodeName={name}"),
-                self._list(CSI_NODES, csi_drivers, fields=f"metadata.name={name}")
-                if CSI_DRIVER in drivers_of
-                else _nothing(),
-                self.dra_drivers(f"spec.nodeName={name}") if DRA_DRIVER in drivers_of else _nothing(),
+                self._list(CSI_NODES, csi_drivers, fields=f"metadata.name={name}") if wants_csi else _nothing(),
+                self.dra_drivers(f"spec.nodeName={name}") if wants_dra else _nothing(),
             )
         except NotFoundError:
             return None
         now = self.world.clock.now().timestamp()
         running = (replica(pod, now) for pod in pods or () if not has_finished(pod))
-        lists = {CSI_DRIVER: drivers, DRA_DRIVER: slices, DAEMON_SET: pods, STATIC_POD: pods}
-        instances = chain(node_health(node).instances, *(drivers or ()), slices or (), filter(None, running))
+        lists = {CSI_DRIVER: csi, DRA_DRIVER: dra, DAEMON_SET: pods, STATIC_POD: pods}
+        instances = chain(node_health(node).instances, *(csi or ()), dra or (), filter(None, running))
         health = Health(
             instances=_grouped(instances if pods is None else await self.static_pods.corrected(instances)),
-            unread=frozenset(kind for kind, found in lists.items() if found is None),
+            unread=frozenset(kind for kind, items in lists.items() if items is None),
         )
         if self.readiness:
             await self.readiness.see_node(health, requested_at)
         return NodeState(name=name, node=node, pods=pods or (), health=health)
 
     async def note_drain(self, node: str, pods: Iterable[Json]) -> None:
-        """A drain has just listed the pods that have to leave its node."""
+        """Pass on the pods that a drain has just listed, so that their downtime is measured."""
         if self.readiness:
             replicas = (replica(pod) for pod in pods if not has_finished(pod))
             await self.readiness.see_drain(node, [*filter(None, replicas)])
 
     async def pods_of(self, workloads: Collection[Workload]) -> Health | None:
-        """All pods of these workloads, and possibly all of some others; None if RBAC does not let us list them."""
+        """List the pods of these workloads, possibly with those of others. None if RBAC forbids it."""
         requested_at = self.world.clock.now().timestamp()
         by_namespace: defaultdict[str, list[Workload]] = defaultdict(list)
         for workload in sorted(workloads):
@@ -179,10 +183,11 @@ class HealthReader:
         if len(by_namespace) > _MOST_NAMESPACES:
             lists = [await self._pods(_PODS)]
         else:
+            # Reading an owner also stores its label selector. Mark the unreadable ones, so they are not read again.
             unknown = self._selectors.unknown(workloads)
             unreadable = set(unknown) - (await self.owners(unknown)).keys()
             self._selectors.note_owners(dict.fromkeys(unreadable, Owner(replicas=0)))
-            lists = await _in_batches([partial(self._pods_in, *one) for one in by_namespace.items()])
+            lists = await _in_batches([partial(self._pods_in, *group) for group in by_namespace.items()])
         if None in lists:
             return None
         pods = _grouped(chain.from_iterable(filter(None, lists)))
@@ -192,6 +197,7 @@ class HealthReader:
         return health
 
     async def _pods_in(self, namespace: str, workloads: Collection[Workload]) -> Sequence[Replica] | None:
+        """List the workloads' pods by their label selectors, or else all pods of the namespace."""
         path = f"/api/v1/namespaces/{namespace}/pods"
         selected: list[Replica] = []
         for labels, covered in self._selectors.covering(namespace, workloads).items():
@@ -205,8 +211,8 @@ class HealthReader:
         """The current state of a pod that was not Ready; None if it is gone. The API server reads a single key."""
         path, now = f"/api/v1/namespaces/{unready.workload.namespace}/pods", self.world.clock.now().timestamp()
         fields = f"metadata.name={unready.pod},{UNFINISHED}"
-        found = await self._list(path, partial(replica, now=now), shape=ReplicaShape, fields=fields)
-        return next((one for one in found or () if one.uid == unready.uid), None)
+        same_name = await self._list(path, partial(replica, now=now), shape=ReplicaShape, fields=fields)
+        return next((pod for pod in same_name or () if pod.uid == unready.uid), None)
 
     async def with_owners(
         self,
@@ -215,33 +221,31 @@ class HealthReader:
         nodes: Iterable[str] = (),
         read_owners: Callable[[Collection[Workload]], Awaitable[dict[Workload, Owner]]] | None = None,
     ) -> Health:
-        """Add the owners of workloads that may have been scaled down or redeployed, or that cannot create pods."""
+        """Add the owners of the workloads that have fewer pods than in `served`, their entries in the baseline.
+
+        Only the owner tells a scale-down or a rollout from pods that were lost. `nodes` are the nodes that exist.
+        """
         existing = frozenset(nodes)
-
-        def needs_owner(workload: Workload, entry: BaselineEntry) -> bool:
+        readable_kinds = OWNER_RESOURCES.keys() - health.unread
+        readable = (workload for workload in served if workload.kind in readable_kinds)
+        lacking = [workload for workload in readable if _lacks_pods(health, workload, served[workload], existing)]
+        owners = await (read_owners or self.owners)(lacking)
+        for workload in lacking:
             tally = health.tally(workload)
-            if entry.nodes:
-                lacks_pods = bool((entry.nodes & existing) - {one.node for one in tally.live})
-                return lacks_pods or any(one.revision and one.revision not in entry.revisions for one in tally.unready)
-            is_rolling_out = len(tally.revisions) > 1 or not tally.revisions <= entry.revisions
-            return (tally.ready if is_rolling_out else len(tally.live)) < entry.replicas
-
-        readable = (one for one in served if one.kind in OWNER_RESOURCES and one.kind not in health.unread)
-        needed = [one for one in readable if needs_owner(one, served[one])]
-        owners = await (read_owners or self.owners)(needed)
-        for workload in needed:
-            tally = health.tally(workload)
-            # without the permission to list ReplicaSets, the pods stand for them
-            pods = Counter(one.revision for one in tally.live)
-            owner = owners.get(workload) or Owner(replicas=pods.total(), revisions=tally.revisions, by_revision=pods)
-            is_rolling_out = len(owner.revisions) > 1 or not owner.revisions <= served[workload].revisions
-            # an Argo Rollout may take its template from a Deployment of the same name, which has no replicas
-            if workload.kind == DEPLOYMENT and is_rolling_out and not any(one.of_rollout for one in tally.live):
+            # An Argo Rollout may take its template from a Deployment of the same name, which has no replicas.
+            if workload.kind != DEPLOYMENT or any(pod.of_rollout for pod in tally.live):
+                continue
+            # Without the permission to list ReplicaSets, infer them from the pods.
+            counts = Counter(pod.revision for pod in tally.live)
+            inferred = Owner(replicas=counts.total(), revisions=tally.revisions, by_revision=counts)
+            owner = owners.get(workload) or inferred
+            # During a rollout, only the Deployment itself says how many replicas it wants.
+            if _is_rolling_out(owner.revisions, served[workload]):
                 path = f"/apis/apps/v1/namespaces/{workload.namespace}/deployments"
                 fields = f"metadata.name={workload.name.partition('/')[2]}"
-                found = await self._list(path, partial(with_deployment, owner), shape=OwnerShape, fields=fields)
-                owners |= {workload: found[0]} if found else {}
-        # a namespace that is being deleted loses its pods first, and their controllers later
+                if matches := await self._list(path, partial(with_deployment, owner), shape=OwnerShape, fields=fields):
+                    owners[workload] = matches[0]
+        # A namespace that is being deleted loses its pods first, and their controllers later.
         empty = [workload for workload, owner in owners.items() if owner.replicas and not health.live(workload)]
         deleted = await self.deleted_namespaces(empty)
         owners |= {workload: Owner(replicas=0) for workload in empty if workload.namespace in deleted}
@@ -260,8 +264,9 @@ class HealthReader:
         now = self.world.clock.now().timestamp()
 
         def keep(pod: Json) -> Replica | None:
-            one, is_running = instance(pod, now), pod.get("status", {}).get("phase") == "Running"
-            return one and one._replace(ready=is_running and not one.crash_looping)
+            parsed = instance(pod, now)
+            is_running = pod.get("status", {}).get("phase") == "Running"
+            return parsed._replace(ready=is_running and not parsed.crash_looping) if parsed else None
 
         pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
         return None if pods is None else Health(instances=_grouped(pods))
@@ -276,23 +281,25 @@ class HealthReader:
         return start_seconds(max(pods or (0,)), specs[0] if specs else {})
 
     async def owners(self, workloads: Collection[Workload]) -> dict[Workload, Owner]:
-        """The desired state of these workloads, for built-in kinds that we are allowed to list."""
-        found: dict[Workload, Owner] = {}
+        """Read the desired state of these workloads. Custom kinds, and those that RBAC forbids, are omitted."""
+        owners: dict[Workload, Owner] = {}
         for resource in dict.fromkeys(OWNER_RESOURCES.values()):
-            parts: dict[Workload, list[Owner]] = {w: [] for w in workloads if OWNER_RESOURCES.get(w.kind) == resource}
-            namespaces = {workload.namespace for workload in parts}
-            scopes = [f"namespaces/{name}/" for name in sorted(namespaces)]
-            if len(scopes) > _MOST_NAMESPACES:
-                scopes = [""]  # one list for all namespaces
-            paths = [f"/apis/apps/v1/{scope}{resource}" for scope in scopes]
+            of_resource = [workload for workload in workloads if OWNER_RESOURCES.get(workload.kind) == resource]
+            namespaces = sorted({workload.namespace for workload in of_resource})
+            paths = [f"/apis/apps/v1/namespaces/{namespace}/{resource}" for namespace in namespaces]
+            if len(paths) > _MOST_NAMESPACES:
+                paths = [f"/apis/apps/v1/{resource}"]
             read = partial(self._list, keep=partial(owner_of, resource), shape=OwnerShape)
             lists = await _in_batches([partial(read, path) for path in paths])
-            if None not in lists:
-                for workload, owner in chain.from_iterable(lists):
-                    parts.setdefault(workload, []).append(owner)
-                found |= {workload: combine_owners(owners) for workload, owners in parts.items()}
-        self._selectors.note_owners(found)
-        return {one: found[one] for one in workloads if one in found}
+            if None in lists:
+                continue
+            # A Deployment has one part for each of its ReplicaSets, and a deleted workload has none.
+            parts: dict[Workload, list[Owner]] = {workload: [] for workload in of_resource}
+            for workload, part in chain.from_iterable(lists):
+                parts.setdefault(workload, []).append(part)
+            owners |= {workload: combine_owners(its_parts) for workload, its_parts in parts.items()}
+        self._selectors.note_owners(owners)
+        return {workload: owners[workload] for workload in workloads if workload in owners}
 
     async def _pods(self, path: str, labels: str = "") -> tuple[Replica, ...] | None:
         keep = partial(replica, now=self.world.clock.now().timestamp())
@@ -301,9 +308,9 @@ class HealthReader:
     async def deleted_namespaces(self, workloads: Iterable[Workload]) -> set[str]:
         """Those namespaces of these workloads that are being deleted."""
         deleted = set()
-        for name in sorted({one.namespace for one in workloads if one.has_valid_namespace}):
-            found = await if_there(self.world.cluster.get(f"/api/v1/namespaces/{name}"), "get namespaces")
-            if isinstance(found, dict) and found["metadata"].get("deletionTimestamp"):
+        for name in sorted({workload.namespace for workload in workloads if workload.has_valid_namespace}):
+            namespace = await if_there(self.world.cluster.get(f"/api/v1/namespaces/{name}"), "get namespaces")
+            if isinstance(namespace, dict) and namespace["metadata"].get("deletionTimestamp"):
                 deleted.add(name)
         return deleted
 
@@ -323,6 +330,7 @@ class HealthReader:
         labels: str = "",
         fields: str = "",
     ) -> tuple[T, ...] | None:
+        """List objects and convert each with `keep`, which drops one by returning None. None if RBAC forbids it."""
         try:
             return await self.world.cluster.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
         except ApiError as error:
@@ -338,12 +346,29 @@ class HealthReader:
     async def _endpoint(self) -> list[Replica]:
         """The endpoint as control planes see it: the operator's kubeconfig may name another address."""
         hosts = await probe_hosts(self.world.nodes, self.control_planes, ("endpoint",))
-        seen = {name: host.endpoint for name, host in hosts.items() if isinstance(host, HostFacts)}
-        return [
-            Replica(ENDPOINT, name, one.ready, reason_and_message({"reason": one.endpoint, "message": one.said}))
-            for name, one in seen.items()
-            if isinstance(one, EndpointSeen)
-        ]
+        replicas = []
+        for name, host in hosts.items():
+            if isinstance(host, HostFacts) and isinstance(host.endpoint, EndpointSeen):
+                reason = reason_and_message({"reason": host.endpoint.endpoint, "message": host.endpoint.said})
+                replicas.append(Replica(ENDPOINT, name, host.endpoint.ready, reason))
+        return replicas
+
+
+def _lacks_pods(health: Health, workload: Workload, before: BaselineEntry, existing_nodes: frozenset[str]) -> bool:
+    """Whether pods are missing since the baseline, or are unready during a rollout."""
+    tally = health.tally(workload)
+    if before.nodes:  # a DaemonSet
+        nodes_without_pod = (before.nodes & existing_nodes) - {pod.node for pod in tally.live}
+        unready_revisions = {pod.revision for pod in tally.unready if pod.revision}
+        return bool(nodes_without_pod or unready_revisions - before.revisions)
+    if _is_rolling_out(tally.revisions, before):
+        return tally.ready < before.replicas
+    return len(tally.live) < before.replicas
+
+
+def _is_rolling_out(revisions: frozenset[str], before: BaselineEntry) -> bool:
+    """Whether a workload has several revisions at once, or one that the baseline does not know."""
+    return len(revisions) > 1 or not revisions <= before.revisions
 
 
 async def _all(*requests: Awaitable[Any]) -> list[Any]:
@@ -368,7 +393,7 @@ async def _nothing() -> tuple[()]:
 
 
 def _grouped(instances: Iterable[Replica]) -> Mapping[Workload, Sequence[Replica]]:
-    found: defaultdict[Workload, list[Replica]] = defaultdict(list)
-    for one in instances:
-        found[one.workload].append(one)
-    return dict(found)
+    by_workload: defaultdict[Workload, list[Replica]] = defaultdict(list)
+    for member in instances:
+        by_workload[member.workload].append(member)
+    return dict(by_workload)

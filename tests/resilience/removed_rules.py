@@ -48,8 +48,8 @@ MUTANTS = (
     Mutant(
         "reused-list-may-disagree",
         record_node._pods_of,
-        "in reused if any(",
-        "in () if any(",
+        "in reused if is_outdated(",
+        "in () if is_outdated(",
         test=f"{_READS}::test_a_recent_list_is_reused_only_if_it_agrees_with_the_pods_of_the_node",
     ),
     Mutant(

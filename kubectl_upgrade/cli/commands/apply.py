@@ -1,4 +1,8 @@
-"""`apply`: run a reviewed plan, or continue it after a stop."""
+"""The command `apply`, which runs a reviewed plan or continues it after a stop.
+
+Its argument is an upgrade plan, a repair plan, or a *wave*: a directory with one plan for each cluster. Every upgrade
+ends up in `perform`. Most imports are inside functions, so that `--help` answers at once.
+"""
 
 from __future__ import annotations
 
@@ -165,6 +169,7 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
     else:
         flags.check(plan)
     if flags.pinned and flags.pinned != digest(plan):
+        # `require_digest` raises the error. A reader of JSON progress expects its first and last event even then.
         with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
             fix = "apply the file that was reviewed; its digest is the one that `show` prints, not the file's checksum"
             require_digest(flags.pinned, digest(plan), name_of(file), fix)
@@ -196,13 +201,13 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
     from kubectl_upgrade.report.workloads import health_verdict
 
     def apply_one(world: World, plan: Plan) -> str:
-        alone = replace(
+        cluster_flags = replace(
             flags,
             confirm=False,
             pinned=flags.pinned and digest(plan),
             backup_to=flags.backup_to / world.context if flags.backup_to else None,
         )
-        history = _run(world, plan, alone, alone.backup_directory(), alone.command(SOME_PLAN))
+        history = _run(world, plan, cluster_flags, cluster_flags.backup_directory(), cluster_flags.command(SOME_PLAN))
         print_summary(plan, history, verbose=flags.verbose)
         return history.with_downtime(health_verdict(history.health))
 
@@ -258,7 +263,7 @@ async def perform(
 
     ready = await preflight(world, plan, take_over, apply_options.campaign, apply_options.command)
     if ready.examined is not None:
-        print_check_results([one for one in ready.examined.check_results if one not in shown])
+        print_check_results([result for result in ready.examined.check_results if result not in shown])
         for note in ready.examined.notes:
             notify(f"  note  {note}")
     if ready.takeover is not None:
@@ -278,17 +283,20 @@ async def _estimate(world: World, ready: ReadyPlan) -> Estimate:
     from kubectl_upgrade.engine.run_state.history import JournalState
     from kubectl_upgrade.report.estimate import estimate
 
-    own = await ready.journal.entries() if ready.journal else ()
-    pace, finished = (ready.examined.pace, ready.examined.finished) if ready.examined else (None, ())
-    earlier = (*await world.state.last_run(ready.plan.cluster.uid), *own)
-    return estimate(ready.plan, pace, earlier, {*JournalState.of(own).targets_done, *finished})
+    this_run = await ready.journal.entries() if ready.journal else ()
+    previous_run = await world.state.last_run(ready.plan.cluster.uid)
+    pace, done_on_nodes = (ready.examined.pace, ready.examined.finished) if ready.examined else (None, ())
+    done = {*JournalState.of(this_run).targets_done, *done_on_nodes}
+    return estimate(ready.plan, pace, (*previous_run, *this_run), done)
 
 
-def _held_by(found: FoundRun) -> str:
-    """Who started the run, so that nobody takes it over from a colleague who is still working."""
-    held = found.holder
-    at = f", last step {held.step}" if held is not None and held.step else ""
-    return f", started by {held.who} at {held.since}{at}" if held is not None else ", found by its fences on the nodes"
+def _held_by(other_run: FoundRun) -> str:
+    """Say who started the run, so that nobody takes it over from a colleague who is still working."""
+    holder = other_run.holder
+    if holder is None:
+        return ", found by its fences on the nodes"
+    last_step = f", last step {holder.step}" if holder.step else ""
+    return f", started by {holder.who} at {holder.since}{last_step}"
 
 
 async def _confirmed(lines: Iterable[str]) -> bool:
@@ -304,13 +312,13 @@ def confirmation(ready: ReadyPlan, context: str, expected: Estimate, limits: Lim
 
     plan = ready.plan
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name
-    way = " to ".join(map(str, plan.version_path))
-    does = {
-        "upgrade": f"upgrades {name} from {way}",
-        "rollback": f"rolls back {name} from {way}",
-        "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {way}",
+    versions = " to ".join(map(str, plan.version_path))
+    action_by_purpose = {
+        "upgrade": f"upgrades {name} from {versions}",
+        "rollback": f"rolls back {name} from {versions}",
+        "maintenance": f"maintains the nodes of {name}, and Kubernetes stays at {versions}",
     }
-    yield f"\nThis {does[plan.purpose]}: {node_counts(plan)}; {expected.line}."
+    yield f"\nThis {action_by_purpose[plan.purpose]}: {node_counts(plan)}; {expected.line}."
     if ready.examined is not None:
         yield from (f"  {group}" for group in ready.examined.versions)
     if window := window_row(plan):

@@ -1,4 +1,8 @@
-"""The conditions for starting a node. Gates are not steps, so a plan cannot omit them."""
+"""The *gate* is the set of conditions that must hold before the run changes a node. A plan cannot omit it.
+
+A node's `Phase` says how far an earlier apply has taken it: UNTOUCHED, PREPARED, ADMITTED (it has passed its gate),
+DISRUPTED (it is cordoned, or something was restarted) or DONE. Some conditions would keep a half-done node down.
+"""
 
 from __future__ import annotations
 
@@ -34,8 +38,9 @@ async def pass_gate(run: Run, stage_target: StageTarget, phase: Phase) -> None:
 
 
 async def _control_plane_may_begin(run: Run, target: ControlPlane, phase: Phase) -> None:
-    # a control plane that an earlier apply left half done has to be finished before its pods can recover
-    if not (phase >= Phase.ADMITTED and await _is_labelled(run, target)):
+    is_half_done = phase >= Phase.ADMITTED and await _has_run_label(run, target)
+    # A half-done control plane has to be finished before its pods can recover, so their health is not required.
+    if not is_half_done:
         await require_health_before(run, target)
     await control_plane_may_stop(
         run.world,
@@ -47,7 +52,7 @@ async def _control_plane_may_begin(run: Run, target: ControlPlane, phase: Phase)
     )
 
 
-async def _is_labelled(run: Run, target: ControlPlane) -> bool:
+async def _has_run_label(run: Run, target: ControlPlane) -> bool:
     node = await run.api(lambda: read_node(run.world.cluster, target.name))
     return node is not None and node.labels.get(RUN_LABEL) == run.short_id
 
@@ -58,13 +63,13 @@ async def _worker_may_begin(run: Run, hop: Hop, stage: Stage, worker: Worker, ph
     A worker that is already drained is finished even outside the window, because it cannot run pods until then.
     """
     disrupted = phase is Phase.DISRUPTED
-    emptied = disrupted and await is_drained(run, hop, stage, worker)
-    if not emptied:
+    is_already_drained = disrupted and await is_drained(run, hop, stage, worker)
+    if not is_already_drained:
         require_worker_window(run, hop, stage)
         require_drain_limit(run, hop, stage)
         await require_healthy_workers(run, hop, stage, worker)
     await wait_for_capacity(run, worker, stage, disrupted=disrupted)
-    if not emptied:
+    if not is_already_drained:
         # the wait for capacity may have taken a long time
         require_worker_window(run, hop, stage)
 
@@ -75,10 +80,10 @@ async def may_prepare_ahead(run: Run, stage_target: StageTarget, phase: Phase) -
     if not stage.prepare_ahead or phase > Phase.PREPARED:
         return False
     if not isinstance(worker, Worker):
-        return True  # the gate of the first control plane has just checked all of them
+        return True  # it is a control plane, and the gate of the first one has just checked all of them
     try:
         nodes = await run.node_list.fresh()
-        require_worker_window(run, hop, stage, turns=2)
+        require_worker_window(run, hop, stage, turns=2)  # the worker before it has to finish first
         require_drain_limit(run, hop, stage)
         require_nobody_else(run, worker, nodes)
     except UpgradeError:

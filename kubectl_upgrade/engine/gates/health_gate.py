@@ -247,7 +247,7 @@ class _Comparison:
         baseline = await ensure_baseline(run)
         if baseline_store.encode_baseline(baseline) != run.history.baseline:
             await baseline_store.save(run, baseline)
-        return recovery.found
+        return recovery.latest
 
     def _scope(self, health: Health) -> Scope:
         run, records = self.run, self.run.state(NodeRecords)

@@ -1,4 +1,9 @@
-"""A node is finished only when what it ran and offered is back. Compares the node with its record, and waits."""
+"""Waits after a node's steps until everything that it ran and offered is back. Only then is the node finished.
+
+`record_node.py` has saved the node's *record* before those steps. A *regression* is something that is now worse than in
+that record, and an *excuse* is a reason why it is not the run's fault. `_NodeComparison` lists the regressions, and
+`Recovery` repeats that comparison until they are gone. Start reading at `require_nodes_recovered`.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +39,11 @@ from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_fin
 from kubectl_upgrade.workloads.regressions import Regression, lost_replicas, regressions, why_not_ready
 
 # how long a rebooted node stays cordoned while other pods are pending for it; its own pods may depend on those
-_AWAITED_NODE_SECONDS = 60
+_EARLY_UNCORDON_SECONDS = 60
 # a restarted kubelet reports the pods that it has rejected at its next status sync
 _STATUS_SYNC_SECONDS = 10
 # a wait is repeated for what has failed on the node meanwhile, but something on it may always be restarting
-_WAITS = 3
+_MAX_WAITS = 3
 # how long to expect a replacement from an operator whose custom resource cannot be read, and which has no other pod
 _RECREATE_SECONDS = 60
 # the Job controller's longest back-off before it replaces a pod
@@ -58,155 +63,189 @@ class _NodeComparison:
     has_recovered: bool = True
     """nothing was wrong with the node itself when it was last seen Ready"""
     _awaited_pods: dict[Workload, frozenset[str]] = field(default_factory=dict)
-    _synced: bool = False
-    _first_compared: float = float("inf")
+    """for each workload, the uids of the unready pods that this node waits for"""
+    _has_compared: bool = False
+    _first_compared_at: float = float("inf")
     moved_pods: MovedPods = field(init=False)
 
-    async def _state(self) -> NodeState | None:
-        state = await self.run.health.node(self.name, {one.kind for one in self.record.baseline.served})
+    async def _read_state(self) -> NodeState | None:
+        recorded_kinds = {workload.kind for workload in self.record.baseline.served}
+        state = await self.run.health.node(self.name, drivers_of=recorded_kinds)
         self.is_gone = state is None
         return state
 
     async def own(self, _: Collection[Key] | None = None) -> list[Regression]:
-        """Only the node's own pods, drivers and devices."""
-        return await self._without_excused(await self._own(await self._state()))
+        """Compare only the node's own pods, drivers and devices."""
+        problems = await self._per_node_regressions(await self._read_state())
+        return await self._without_excused(problems)
 
     async def everything(self, awaited: Collection[Key] | None) -> list[Regression]:
-        """Also what the scheduler needs of the node, access to kubelets, and the workloads that had pods on it."""
+        """Compare the node, and the workloads that had pods on it. `awaited` is None in a wait's first comparison."""
         run, record = self.run, self.record
         if awaited is None:
             self.moved_pods = MovedPods(run, self._awaited_pods)
-        state = await self._state()
-        if state and not self._synced and record.uncounted_pods.keys() & _running(state):
+        state = await self._read_state()
+        # Pods of Jobs and the like that stayed on the node may still look alive although the kubelet has rejected them.
+        if state and not self._has_compared and record.uncounted_pods.keys() & _unfinished_uids(state):
             await run.world.clock.sleep(_STATUS_SYNC_SECONDS)
-            state = await self._state()
-        self._synced, self._first_compared = True, min(self._first_compared, run.world.clock.monotonic())
-        found = await self._own(state)
+            state = await self._read_state()
+        self._has_compared = True
+        self._first_compared_at = min(self._first_compared_at, run.world.clock.monotonic())
+
+        problems = await self._per_node_regressions(state)
         if state and state.is_ready:
-            for pod, _ in record.killed_pods(state):
-                await note_killed_pod(run, record.subject, pod_name(pod))
-            killed = [one for pod, one in record.killed_pods(state) if not await run.health.is_replaced(pod)]
-            labels = await lost_labels(run.world.cluster, record, state)
-            found += [*record.scheduling_regressions(state), *labels, *killed]
-            self.has_recovered = not any(one.is_ours for one in found)
-            found += await lost_kubelet_access(run, self.name, record.reached_kubelets)
-            if all(regression.workload != _API_SERVER for regression in found):
-                found += await self._unready_api_server()
-        moved = [
-            workload
-            for workload, count in record.local.items()
-            if (awaited is None or (workload, "") in awaited)
-            and not (state and state.health.tally(workload).ready >= count)
-        ]
-        removed = [
-            one for one in sorted(record.owners_of_removed_pods(state)) if awaited is None or (one, "") in awaited
-        ]
-        return await self._without_excused(found + await self._moved(moved) + await self._not_restarted(removed))
+            problems += await self._ready_node_regressions(state)
+            self.has_recovered = not any(problem.is_ours for problem in problems)
+            problems += await lost_kubelet_access(run, self.name, record.reached_kubelets)
+            if all(problem.workload != _API_SERVER for problem in problems):
+                problems += await self._unready_api_server()
+
+        def is_compared(workload: Workload) -> bool:
+            return awaited is None or (workload, "") in awaited  # a replicated workload's key has no node
+
+        moved = [workload for workload in record.local if is_compared(workload)]
+        if state:  # a workload that has as many Ready pods on the node as before has not moved
+            moved = [workload for workload in moved if state.health.tally(workload).ready < record.local[workload]]
+        job_owners = [owner for owner in sorted(record.owners_of_removed_pods(state)) if is_compared(owner)]
+        problems += await self._missing_replicas(moved)
+        problems += await self._not_restarted(job_owners)
+        return await self._without_excused(problems)
+
+    async def _ready_node_regressions(self, state: NodeState) -> list[Regression]:
+        """Find new taints, lost capacity and labels, and pods that the kubelet has killed and nothing has replaced."""
+        run, record = self.run, self.record
+        for pod, _ in record.killed_pods(state):
+            await note_killed_pod(run, record.subject, pod_name(pod))
+        unreplaced = [loss for pod, loss in record.killed_pods(state) if not await run.health.is_replaced(pod)]
+        labels = await lost_labels(run.world.cluster, record, state)
+        return [*record.scheduling_regressions(state), *labels, *unreplaced]
 
     async def _unready_api_server(self) -> list[Regression]:
-        """Its pod shows that only much later, and it may depend on another static pod, such as a KMS plugin."""
+        """Ask a control plane node whether its API server is ready, because the pod's status shows that much later."""
         if _API_SERVER not in self.record.baseline.served or self.name not in self.run.machines:
             return []
-        host = (await probe_hosts(self.run.world.nodes, [self.run.machines[self.name]], ("apiserver",)))[self.name]
+        hosts = await probe_hosts(self.run.world.nodes, [self.run.machines[self.name]], ("apiserver",))
+        host = hosts[self.name]
         apiserver = host if isinstance(host, Unknown) else host.apiserver
         if isinstance(apiserver, Unknown) or apiserver.ready:
             return []
         state = f"is not Ready on {self.name}"
         return [Regression(workload=_API_SERVER, node=self.name, state=state, reason=visible(apiserver.said))]
 
-    async def _without_excused(self, found: Iterable[Regression]) -> list[Regression]:
-        """Leave out what has an excuse. The last comparison of the cluster names that, if it covers the workload."""
-        scope, ours = scope_of(self.run), []
-        for one in found:
-            excuse = ignored_excuse(one.workload) if scope.ignores(one.workload) else one.excuse
+    async def _without_excused(self, problems: Iterable[Regression]) -> list[Regression]:
+        """Return the regressions that have no excuse, and report the excuses of the others."""
+        scope = scope_of(self.run)
+        unexcused = []
+        for problem in problems:
+            excuse = ignored_excuse(problem.workload) if scope.ignores(problem.workload) else problem.excuse
             if excuse is None:
-                ours.append(one)
-            elif one.workload in scope.baseline.served:
+                unexcused.append(problem)
+            elif problem.workload in scope.baseline.served:
+                # The comparison of the cluster at the end of the run finds this excuse again, so it need not be saved.
                 report_excuse(self.run, excuse)
             else:
                 await note_excuses(self.run, excuse)
-        return ours
+        return unexcused
 
-    async def _own(self, state: NodeState | None) -> list[Regression]:
+    async def _per_node_regressions(self, state: NodeState | None) -> list[Regression]:
+        """Compare what belongs to this node, such as its DaemonSet pods, static pods, drivers and devices."""
         if state is None:
             return []
-        own = Baseline(served={one: entry for one, entry in self.record.baseline.served.items() if one.is_per_node})
-        health = await self.run.health.with_owners(state.health, own.served, {self.name})
-        return list(regressions(own, health, scope_of(self.run, touched=None, between_nodes=True)))
+        per_node = {workload: entry for workload, entry in self.record.baseline.served.items() if workload.is_per_node}
+        health = await self.run.health.with_owners(state.health, per_node, {self.name})
+        scope = scope_of(self.run, touched=None, between_nodes=True)
+        return list(regressions(Baseline(served=per_node), health, scope))
 
-    async def _moved(self, workloads: Sequence[Workload]) -> list[Regression]:
-        run, before, records = self.run, self.record.baseline, self.run.state(NodeRecords)
-        if await self.moved_pods.are_still_missing(workloads):
-            return [one for one in self.moved_pods.losses if one.workload in workloads]
+    async def _missing_replicas(self, workloads: Sequence[Workload]) -> list[Regression]:
+        """Find the workloads whose pods have left this node and are not yet Ready elsewhere."""
+        run = self.run
+        if await self.moved_pods.are_still_missing(workloads):  # cheaper than listing all their pods again
+            return [lost for lost in self.moved_pods.losses if lost.workload in workloads]
         health = await self.moved_pods.read(workloads)
         if health is None:
             return []
-        served = {one: before.served[one] for one in workloads}
-        health = await run.health.with_owners(health, served, read_owners=shared_reads(run).owners)
-        health = replace(health, owners={**health.owners, **await self._custom_owners(workloads, health)})
-        scope, others = scope_of(run), records.unfinished.keys() - records.recovering - {self.name}
-        losses = (lost_replicas(one, before.served[one], health, scope, others & run.failed) for one in workloads)
-        found = [one for one in losses if one and (one.excuse or self._is_awaited(one, health))]
-        self.moved_pods.losses = found
-        return found
+        recorded = {workload: self.record.baseline.served[workload] for workload in workloads}
+        health = await run.health.with_owners(health, recorded, read_owners=shared_reads(run).owners)
+        custom_owners = await self._custom_owners(workloads, health)
+        health = replace(health, owners={**health.owners, **custom_owners})
+
+        # This node does not wait for pods on another node whose steps have failed.
+        records, scope = run.state(NodeRecords), scope_of(run)
+        others_in_progress = records.unfinished.keys() - records.recovering - {self.name}
+        failed_nodes = others_in_progress & run.failed
+        losses = []
+        for workload in workloads:
+            lost = lost_replicas(workload, recorded[workload], health, scope, left_out=failed_nodes)
+            if lost and (lost.excuse or self._is_awaited(lost, health)):
+                losses.append(lost)
+        self.moved_pods.losses = losses
+        return losses
 
     async def _custom_owners(self, workloads: Iterable[Workload], health: Health) -> dict[Workload, Owner]:
-        """The desired state of the operators' workloads that lack pods."""
-        found, waited = {}, self.run.world.clock.monotonic() - self._first_compared
+        """Find out how many replicas are wanted of the workloads that belong to a custom resource and lack pods."""
+        waited = self.run.world.clock.monotonic() - self._first_compared_at
+        owners = {}
         for workload in workloads:
-            owner, before = self.record.custom_owners.get(workload), self.record.baseline.served[workload].replicas
-            live = len(health.live(workload))
-            if owner is None or live >= before:
+            owner = self.record.custom_owners.get(workload)
+            pods_before = self.record.baseline.served[workload].replicas
+            pods_now = len(health.live(workload))
+            if owner is None or pods_now >= pods_before:
                 continue
-            if owner.generation is not None:
-                wanted = await shared_reads(self.run).other_owners.replicas_wanted(workload, owner, before)
-                found[workload] = Owner(replicas=max(wanted, live))
-            elif live or waited < _RECREATE_SECONDS:  # an owner that still has other pods has not been deleted
-                found[workload] = Owner(replicas=before)
+            if owner.generation is not None:  # the custom resource is readable
+                wanted = await shared_reads(self.run).other_owners.replicas_wanted(workload, owner, pods_before)
+                owners[workload] = Owner(replicas=max(wanted, pods_now))
+            elif pods_now or waited < _RECREATE_SECONDS:  # an owner that still has other pods has not been deleted
+                owners[workload] = Owner(replicas=pods_before)
             else:
                 report_excuse(self.run, unread_custom_owner(workload))
                 await note_excuses(self.run, unread_custom_owner(workload))
-        return found
+        return owners
 
     async def _not_restarted(self, owners: Sequence[Workload]) -> list[Regression]:
-        """Owners of run-to-completion pods that have no running pod, although they want one.
-
-        Their work may have ended, so only a Job can lack a pod. A pod that waits for a node is in a batch queue.
-        """
-        found = []
-        pods = await shared_reads(self.run).unfinished_pods.fresh({one.namespace for one in owners}) if owners else {}
+        """Find the owners of run-to-completion pods, such as Jobs, that want a running pod and have none."""
+        if not owners:
+            return []
+        reads = shared_reads(self.run)
+        by_namespace = await reads.unfinished_pods.fresh({owner.namespace for owner in owners})
+        state = f"has not replaced its pod from {self.name}"
+        problems = []
         for owner in owners:
-            if (health := pods[owner.namespace]) is None or health.tally(owner).ready:
+            health = by_namespace[owner.namespace]
+            if health is None or health.tally(owner).ready:
                 continue
-            live, state = health.live(owner), f"has not replaced its pod from {self.name}"
-            pod = next((one for one in live if one.node), None)
-            job = await shared_reads(self.run).other_owners.job_state(owner) if not live and owner.kind == JOB else ""
-            if job in {"failed", "unreadable"}:
-                await note_excuses(self.run, unreplaced_job(owner, is_readable=job == "failed"))
-            elif pod or job == "active":
+            pods = health.live(owner)
+            # A pod that has no node yet is waiting in a batch queue, which is not a regression.
+            pod = next((pod for pod in pods if pod.node), None)
+            # An owner without pods may have finished its work. Only a Job tells us whether it has.
+            job_state = await reads.other_owners.job_state(owner) if not pods and owner.kind == JOB else ""
+            if job_state in {"failed", "unreadable"}:
+                await note_excuses(self.run, unreplaced_job(owner, is_readable=job_state == "failed"))
+            elif pod or job_state == "active":
                 reason = why_not_ready(owner, pod, health)
-                found.append(
+                problems.append(
                     Regression(workload=owner, state=state, reason=reason, pod=pod, seconds=_JOB_BACK_OFF_SECONDS)
                 )
-        return found
+        return problems
 
     def _is_awaited(self, lost: Regression, health: Health) -> bool:
-        """Later drains keep moving the pods of a large workload. This node only waits for those that it saw first."""
+        """Whether this node must still wait for the workload. It also remembers for which of its pods."""
         awaited = self._awaited_pods.pop(lost.workload, None)
         if lost.lacks_pods:
             return True
         if awaited is None or not awaited <= health.tally(lost.workload).uids:
+            # Later drains keep moving a large workload's pods, so only wait for those that are unready right now.
             awaited = lost.suspects
         self._awaited_pods[lost.workload] = awaited
         return bool(awaited & lost.suspects)
 
 
 def _expire_samples(nodes: Iterable[_NodeComparison]) -> None:
+    """Make the next comparison list all moved pods, instead of polling a sample of them."""
     for node in nodes:
         node.moved_pods.expire()
 
 
-def _running(state: NodeState) -> set[str]:
+def _unfinished_uids(state: NodeState) -> set[str]:
     return {pod["metadata"]["uid"] for pod in state.pods if not has_finished(pod)}
 
 
@@ -232,15 +271,17 @@ async def require_nodes_recovered(
         return list(chain.from_iterable([await node.everything(awaited) for node in nodes]))
 
     def is_delayed(left: Sequence[Regression]) -> bool:
-        return any(one.pod and one.pod.unschedulable for one in left) and is_changing_workers(run)
+        has_unschedulable_pod = any(problem.pod and problem.pod.unschedulable for problem in left)
+        return has_unschedulable_pod and is_changing_workers(run)
 
-    for _ in range(_WAITS):
+    for _ in range(_MAX_WAITS):
         consequence = f"cannot finish {some_of([node.name for node in nodes])}"
         recovery = Recovery(
             run, compare, consequence, is_delayed, meanwhile=meanwhile, expire=partial(_expire_samples, nodes)
         )
         await recovery.wait()
-        if not any(one.node for one in recovery.found):
+        # A wait ignores regressions that appear after its start. If one is on these nodes, wait again.
+        if not any(problem.node for problem in recovery.latest):
             break
     for node in nodes:
         await remove_record(run, node.name)
@@ -258,12 +299,12 @@ async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     recovery = Recovery(
         run, _NodeComparison(run, name, record).own, f"{name} has not recovered from its reboot", node=name
     )
-    first = min(limit.seconds, _AWAITED_NODE_SECONDS)
+    first_wait = min(limit.seconds, _EARLY_UNCORDON_SECONDS)
     try:
-        await recovery.wait(WaitLimit(first, first))
+        await recovery.wait(WaitLimit(seconds=first_wait, cap_seconds=first_wait))
     except StepError:
         health = await run.api(lambda: shared_reads(run).pods(record.local))
-        if health and any(pod.unschedulable for one in record.local for pod in health.tally(one).unready):
+        if health and any(pod.unschedulable for workload in record.local for pod in health.tally(workload).unready):
             run.note(f"uncordoning {name} early, because its own pods may depend on pods that are pending until then")
             return
-        await recovery.wait(replace(limit, waited=first))
+        await recovery.wait(replace(limit, waited=first_wait))

@@ -1,4 +1,9 @@
-"""Records what a node runs and offers, before the run changes it."""
+"""Records what a node runs and offers before the run changes it, so that `node_gate.py` can wait until that is back.
+
+The *baseline* says how healthy each workload of the cluster was before the run; a node's *record* is its equivalent for
+one node. A *per-node* workload, such as a DaemonSet or a driver, must return on the same node. A *replicated* one may
+return anywhere. A *revision* is a pod template, and an *excuse* is a reason why a failure is not the run's fault.
+"""
 
 from __future__ import annotations
 
@@ -38,43 +43,48 @@ from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 
 
 @dataclass(slots=True)
-class _OnEveryNode:
+class _PerNodeCache:
     workloads: list[Workload] | None = None
     """the DaemonSets, static pods, drivers, devices and conditions of the baseline"""
 
 
 async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None:
-    """Record what the node runs and offers. `phase` is the one in which this apply found it."""
-    name, stage, records = stage_target.target.name, stage_target.stage, run.state(NodeRecords)
+    """Record what the node runs and offers. `phase` says how far the node had come when this apply found it."""
+    name, stage = stage_target.target.name, stage_target.stage
+    records = run.state(NodeRecords)
     if stage.is_non_disruptive or not isinstance(stage_target.target, ControlPlane | Worker):
         return
-    earlier = records.unfinished.get(name)
-    if earlier and earlier.subject != str(stage_target) and name not in records.recovering:
-        return  # a client without the journal repeats an earlier stage
+    earlier_record = records.unfinished.get(name)
+    if earlier_record and earlier_record.subject != str(stage_target) and name not in records.recovering:
+        # A client without the journal is repeating an earlier stage. Keep the record of the stage that is unfinished.
+        return
     state = await run.api(lambda: run.health.node(name))
-    if state is None:
+    if state is None:  # the Node was deleted
         return
     records.recovering.discard(name)
     records.inherited.discard(name)
-    now = run.world.clock.now().timestamp()
-    here = {one: entry for one, entry in Baseline.of(state.health, now).served.items() if entry.was_healthy}
+
+    on_node = Baseline.of(state.health, run.world.clock.now().timestamp()).served
+    healthy_here = {workload: entry for workload, entry in on_node.items() if entry.was_healthy}
     replicated = [workload for workload in state.health.instances if not workload.is_per_node]
     health = await run.api(lambda: _pods_of(run, state, replicated)) or Health(instances={})
     stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
     health = replace(health, owners=await run.api(lambda: shared_reads(run).owners(stateful_sets)))
 
-    # a run of an earlier release has changed the node without a record
-    untouched = phase <= Phase.PREPARED and not (earlier or name in records.touched)
-    has_failures = untouched and _note_earlier_failures(run, state, health, replicated)
-    local = {workload: here[workload].replicas for workload in replicated if workload in here}
-    served = _own_workloads(run, name, here) | {one: _owed(run, one, health) for one in local}
+    # The phase counts too, because early releases changed nodes without recording them.
+    was_changed = phase > Phase.PREPARED or earlier_record is not None or name in records.touched
+    has_earlier_failures = False if was_changed else _note_earlier_failures(run, state, health, replicated)
+
+    ready_here = {workload: healthy_here[workload].replicas for workload in replicated if workload in healthy_here}
+    expected = _per_node_entries(run, name, healthy_here)
+    expected |= {workload: _expected_replicas(run, workload, health) for workload in ready_here}
     if stage.steps_of(DrainNode):
         _note_moves(run, health, replicated)
     record = NodeRecord(
         subject=str(stage_target),
-        baseline=Baseline(served=served),
-        local=local,
-        custom_owners=await _custom_owners(run, state, local),
+        baseline=Baseline(served=expected),
+        local=ready_here,
+        custom_owners=await _custom_owners(run, state, ready_here),
         uncounted_pods=state.uncounted_pods(),
         taints=frozenset(state.taints()),
         labels=state.required_labels(),
@@ -83,31 +93,37 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     )
     if phase < Phase.DISRUPTED:
         await record_undrained_pods(run, stage_target, state)
-    if has_failures:
+    if has_earlier_failures:
         await baseline_store.save(run, _baseline(run))
-    await save_record(run, name, earlier.extended(record) if earlier else record)
+    await save_record(run, name, earlier_record.extended(record) if earlier_record else record)
 
 
 async def _pods_of(run: Run, state: NodeState, workloads: Collection[Workload]) -> Health | None:
-    """The gate before this node has often just listed them. That list is used where it agrees with the node's own."""
+    """Read all pods of these workloads. The node's gate has often just listed them, so a recent list is reused."""
     reads, began = shared_reads(run), run.world.clock.monotonic()
-    health = await reads.pods(workloads, began - reads.share_seconds(workloads))
+    health = await reads.pods(workloads, since=began - reads.share_seconds(workloads))
     if health is None:
         return None
-    reused = (one for one in workloads if reads.listed_at(one) < began)
-    await reads.pods(
-        [one for one in reused if any(pod not in health.instances[one] for pod in state.health.instances[one])]
-    )
-    return await reads.pods(workloads, -inf)
+
+    def is_outdated(workload: Workload) -> bool:
+        return any(pod not in health.instances[workload] for pod in state.health.instances[workload])
+
+    # List a workload again if the reused list disagrees with what was just read from the node.
+    reused = [workload for workload in workloads if reads.listed_at(workload) < began]
+    await reads.pods([workload for workload in reused if is_outdated(workload)])
+    return await reads.pods(workloads, since=-inf)  # the latest lists, whatever their age
 
 
 async def _custom_owners(run: Run, state: NodeState, workloads: Iterable[Workload]) -> dict[Workload, CustomOwner]:
-    custom = [one for one in workloads if one.kind not in OWNER_RESOURCES]
-    versions = state.api_versions() if custom else {}
-    found = {
-        one: await run.api(partial(shared_reads(run).other_owners.record, one, versions.get(one, ""))) for one in custom
-    }
-    return {workload: owner for workload, owner in found.items() if owner}
+    """Read the custom resources that own any of these workloads, to recognize a scale-down later."""
+    custom = [workload for workload in workloads if workload.kind not in OWNER_RESOURCES]
+    api_versions = state.api_versions() if custom else {}
+    owners = {}
+    for workload in custom:
+        read_owner = partial(shared_reads(run).other_owners.record, workload, api_versions.get(workload, ""))
+        if owner := await run.api(read_owner):
+            owners[workload] = owner
+    return owners
 
 
 def _baseline(run: Run) -> Baseline:
@@ -115,75 +131,90 @@ def _baseline(run: Run) -> Baseline:
 
 
 def _expected_on(run: Run, node: str) -> dict[Workload, BaselineEntry]:
-    """The baseline's entries for what belongs to this node."""
-    served, known = _baseline(run).served, run.state(_OnEveryNode)
-    if known.workloads is None:
-        known.workloads = [one for one in served if one.is_per_node and one.kind not in {NODE, ENDPOINT.kind}]
-    workloads = (Workload(NODE, node), *known.workloads)
-    return {one: served[one] for one in workloads if one in served and node in served[one].nodes}
+    """Return the baseline's entries for the per-node workloads that were Ready on this node."""
+    served, cache = _baseline(run).served, run.state(_PerNodeCache)
+    if cache.workloads is None:
+        per_node = (workload for workload in served if workload.is_per_node)
+        cache.workloads = [workload for workload in per_node if workload.kind not in {NODE, ENDPOINT.kind}]
+    candidates = [workload for workload in (Workload(NODE, node), *cache.workloads) if workload in served]
+    return {workload: served[workload] for workload in candidates if node in served[workload].nodes}
 
 
 def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicated: Iterable[Workload]) -> bool:
-    """Take what has already failed on an untouched node out of the baseline. Returns whether there is any."""
+    """Remove from the baseline what has failed before the run changes this node. Returns whether anything has."""
     baseline, scope = _baseline(run), scope_of(run)
-    entries = {
-        workload: replace(entry, nodes=entry.nodes - {state.name})
-        for workload, entry in _expected_on(run, state.name).items()
-        if not state.health.tally(workload).ready
-        and workload.kind not in state.health.unread
-        and not scope.covers(workload, state.name, next(iter(state.health.live(workload)), None))
-    }
-    present = (one for one in entries if state.health.live(one))
-    failed = [f"{one} is {'true' if one.kind == CONDITION else 'not Ready'} on {state.name}" for one in present]
-    has_failures = bool(entries)
-    # the last comparison names what is unhealthy, but can no longer tell that these are missing
-    missing = {unrelated_excuse(one) for one in entries if not state.health.live(one) and one.kind != DAEMON_SET}
+    entries: dict[Workload, BaselineEntry] = {}
+    failures = []
+    excuses = set()
+    for workload, entry in _expected_on(run, state.name).items():
+        if state.health.tally(workload).ready or workload.kind in state.health.unread:
+            continue
+        instances = state.health.live(workload)
+        if scope.covers(workload, state.name, instances[0] if instances else None):
+            continue  # the run may have caused this failure from elsewhere, for example by upgrading the control plane
+        entries[workload] = replace(entry, nodes=entry.nodes - {state.name})
+        if instances:
+            failures.append(f"{workload} is {'true' if workload.kind == CONDITION else 'not Ready'} on {state.name}")
+        elif workload.kind != DAEMON_SET:
+            # The comparison at the end of the run names what is unhealthy, but could not tell that this is missing.
+            excuses.add(unrelated_excuse(workload))
+    has_per_node_failures = bool(entries)
+
     for workload in replicated:
-        if entry := baseline.served.get(workload):
-            lost = lost_replicas(workload, entry, health, scope)
-            entries[workload] = with_unrelated(entry, lost)
-            if lost and entries[workload].unrelated > entry.unrelated and state.health.tally(workload).unready:
-                failed.append(str(lost))
-    for line in failed:
-        run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {line}")
-    run.replicas.baseline = replace(baseline.updated(entries), excuses=baseline.excuses | missing)
-    return has_failures or bool(failed)
+        if before := baseline.served.get(workload):
+            lost = lost_replicas(workload, before, health, scope)
+            entries[workload] = with_unrelated(before, lost)
+            has_new_failures = entries[workload].unrelated > before.unrelated
+            if lost and has_new_failures and state.health.tally(workload).unready:
+                failures.append(str(lost))
+
+    for failure in failures:
+        run.note(f"this failed before the run changed {state.name}, so it does not stop the run: {failure}")
+    run.replicas.baseline = replace(baseline.updated(entries), excuses=baseline.excuses | excuses)
+    return has_per_node_failures or bool(failures)
 
 
-def _own_workloads(run: Run, node: str, here: Mapping[Workload, BaselineEntry]) -> dict[Workload, BaselineEntry]:
-    """What belongs to the node and is Ready now, or was when the run first changed the node."""
-    found = {workload: entry for workload, entry in here.items() if workload.is_per_node}
-    for workload, entry in _expected_on(run, node).items():
-        revisions = entry.revisions | (found[workload].revisions if workload in found else frozenset())
-        found[workload] = BaselineEntry(nodes=frozenset({node}), revisions=revisions)
-    return found
+def _per_node_entries(run: Run, node: str, healthy: Mapping[Workload, BaselineEntry]) -> dict[Workload, BaselineEntry]:
+    """Return the per-node workloads that must be Ready afterwards: those `healthy` now, and those of the baseline."""
+    entries = {workload: entry for workload, entry in healthy.items() if workload.is_per_node}
+    for workload, in_baseline in _expected_on(run, node).items():
+        revisions = in_baseline.revisions
+        if workload in entries:
+            revisions |= entries[workload].revisions
+        entries[workload] = BaselineEntry(nodes=frozenset({node}), revisions=revisions)
+    return entries
 
 
-def _owed(run: Run, workload: Workload, health: Health) -> BaselineEntry:
-    """The replicas that must be Ready after the node: those that are now, and those that the run is still moving."""
-    records, baseline, tally = run.state(NodeRecords), _baseline(run), health.tally(workload)
-    others = (record.baseline.served.get(workload) for record in records.unfinished.values())
-    earlier = (baseline.served.get(workload), max(filter(None, others), key=lambda one: one.replicas, default=None))
-    losses = (lost_replicas(workload, entry, health, scope_of(run)) for entry in earlier if entry)
+def _expected_replicas(run: Run, workload: Workload, health: Health) -> BaselineEntry:
+    """Count the replicas that must be Ready afterwards: those that are now, and those that the run is still moving."""
+    baseline, tally = _baseline(run), health.tally(workload)
+    in_baseline = baseline.served.get(workload)
+    in_records = (record.baseline.served.get(workload) for record in run.state(NodeRecords).unfinished.values())
+    highest_in_records = max(filter(None, in_records), key=lambda entry: entry.replicas, default=None)
+    earlier_entries = [entry for entry in (in_baseline, highest_in_records) if entry]
+
+    # What is missing since then, without an excuse, was evicted from other nodes and has yet to become Ready.
+    losses = (lost_replicas(workload, entry, health, scope_of(run)) for entry in earlier_entries)
     moving = max((lost.owed for lost in losses if lost), default=0)
-    guarded = baseline.served.get(workload, BaselineEntry()).replicas
-    serving = min(tally.ready, max(guarded, tally.ready - baseline.unproven(workload, tally)))
-    return BaselineEntry(
-        replicas=serving + moving,
-        revisions=health.guarded_revisions(workload).union(*(entry.revisions for entry in earlier if entry)),
-        moved_after=tally.newest,
-    )
+
+    # The replacement of a crash-looping pod is Ready until it crashes too, so it must not raise the baseline's count.
+    proven = tally.ready - baseline.unproven(workload, tally)
+    replicas_in_baseline = in_baseline.replicas if in_baseline else 0
+    serving = min(tally.ready, max(replicas_in_baseline, proven))
+
+    revisions = health.guarded_revisions(workload).union(*(entry.revisions for entry in earlier_entries))
+    return BaselineEntry(replicas=serving + moving, revisions=revisions, moved_after=tally.newest)
 
 
 def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None:
-    """From now on, the run answers for the new pods of these workloads, and for templates that only a drain uses."""
-    baseline, entries = _baseline(run), {}
+    """Note in the baseline that a drain moves these workloads, so that a failure of their new pods stops the run."""
+    baseline = _baseline(run)
+    entries = {}
     for workload in workloads:
         if entry := baseline.served.get(workload):
             tally = health.tally(workload)
-            entries[workload] = replace(
-                entry,
-                moved_after=tally.newest if entry.moved_after is None else entry.moved_after,
-                revisions=entry.revisions | (health.guarded_revisions(workload) - tally.revisions),
-            )
+            moved_after = tally.newest if entry.moved_after is None else entry.moved_after
+            # A StatefulSet may recreate an evicted pod from a revision that no pod has yet.
+            unused_revisions = health.guarded_revisions(workload) - tally.revisions
+            entries[workload] = replace(entry, moved_after=moved_after, revisions=entry.revisions | unused_revisions)
     run.replicas.baseline = baseline.updated(entries)

@@ -1,4 +1,8 @@
-"""Waits until regressions have recovered, for as long as their workloads may take to start."""
+"""Waits until regressions have recovered, for as long as their workloads may take to start.
+
+A *regression* is a workload that is less healthy than before the run. The caller supplies the *comparison* that lists
+them. `Recovery` repeats it in *rounds* of about 30 seconds, and decides after each round whether to keep waiting.
+"""
 
 from __future__ import annotations
 
@@ -37,185 +41,214 @@ _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
 _SCHEDULING_SECONDS = 60
 # most pods have started by then
 _WARNINGS_AFTER_SECONDS = 60
-_EXPLAINED = 10
+_MAX_EXPLAINED = 10
 
+# Identifies a regression across comparisons: its workload, and its node if the workload is checked on each node.
 Key = tuple[Workload, str]
 
 
 def _may_need_other_node(lost: Regression) -> bool:
-    """A pod may be bound to a cordoned node, or exit until a database that is bound to one is back."""
+    """Whether its pod may be bound to a cordoned node, or keep exiting until a database on such a node is back."""
     return lost.lacks_pods or bool(lost.pod and (lost.pod.unschedulable or lost.pod.crash_looping))
 
 
 @dataclass(slots=True)
 class Recovery:
-    """One wait. It only covers the regressions that its first comparison finds, because on a large cluster something
-    is always restarting.
-    """
+    """One wait. It covers only the regressions of its first comparison: a large cluster always has some new ones."""
 
     run: Run
     compare: Callable[[Collection[Key] | None], Awaitable[Sequence[Regression]]]
-    """it may limit itself to the given regressions"""
+    """lists the current regressions. It receives None at first, and later the awaited ones; it may omit the others"""
     consequence: str
+    """the start of the error message, such as `cannot finish w1`"""
     is_delayed: Callable[[Sequence[Regression]], bool] = lambda _: False
-    """whether the run's work on other nodes may be what they are waiting for"""
+    """whether the run's work on other nodes may be what these regressions are waiting for"""
     node: str = ""
     """the node that stays cordoned during this wait. It only waits for nodes that were cordoned before it"""
     meanwhile: Callable[[], Awaitable[None]] | None = None
     """called after each round of the wait"""
     expire: Callable[[], None] = lambda: None
-    """called before a round's last comparison, which must not rely on a sample: the run may stop for its result"""
-    found: Sequence[Regression] = ()
+    """makes `compare` drop its caches. It is called before a round's last comparison, whose result may stop the run"""
+    latest: Sequence[Regression] = ()
     """the regressions of the last comparison"""
-    _awaited: frozenset[Key] | None = None
-    _since: float = float("inf")
+    _awaited: frozenset[Key] = frozenset()
+    _began_at: float = float("inf")
     _has_read_warnings: bool = False
     _answered: bool = False
     """the API responded during the last comparison"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
     _round_ends_at: float = 0
     _compared_at: float = 0
-    _took: tuple[float, float] = (0, 0)
+    _durations: tuple[float, float] = (0, 0)
     """the durations of the last two comparisons. A single long one may only have waited for a shared list"""
 
     async def wait(self, limit: WaitLimit | None = None) -> None:
-        """Raise StepError if regressions persist without progress. `limit` replaces that of the health gate."""
+        """Wait for the regressions to recover, and raise StepError if they make no progress within the limit."""
         run, clock = self.run, self.run.world.clock
-        self._since = min(self._since, clock.monotonic())
-        self.found = await run.api(lambda: self._timed_comparison(None))
-        self._awaited = frozenset(one.key for one in self.found)
+        self._began_at = min(self._began_at, clock.monotonic())
+        self.latest = await run.api(lambda: self._timed_comparison(None))
+        self._awaited = frozenset(lost.key for lost in self.latest)
         if not self._awaited:
             return
         condition = run.control_plane_watch.during(self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS))
-        # counted in rounds, so the time for which this machine sleeps does not count
+        # The limit counts rounds instead of reading a clock, so the time for which this machine sleeps does not count.
         limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, renews_cap=True)
-        limit.count(0, self._missing())
-        unanswered, pods, cordoned = 0, self._pods(), set(takewhile(lambda name: name != self.node, run.out_of_service))
+        limit.count(0, self._missing_replicas())
+        unanswered_seconds = 0
+        known_pods = self._unready_uids()
+        cordoned_earlier = set(takewhile(lambda name: name != self.node, run.out_of_service))
         while True:
             pause = max(1.0, min(_PAUSE_SHARE * limit.waited, _LONGEST_PAUSE))
-            seconds = max(_ROUND_SECONDS, int(self._shortest_pause()))
-            self._round_ends_at = clock.monotonic() + seconds
+            round_seconds = max(_ROUND_SECONDS, int(self._shortest_interval()))
+            self._round_ends_at = clock.monotonic() + round_seconds
             try:
-                await until(clock, "workloads to recover", seconds, condition, every_seconds=pause)
-            except StepError:
-                unanswered = 0 if self._answered else unanswered + seconds
-                if unanswered >= API_PATIENCE_SECONDS:
+                await until(clock, "workloads to recover", round_seconds, condition, every_seconds=pause)
+            except StepError:  # the round has ended without a recovery
+                unanswered_seconds = 0 if self._answered else unanswered_seconds + round_seconds
+                if unanswered_seconds >= API_PATIENCE_SECONDS:
                     raise
             else:
                 run.raise_if_stopped(self.consequence)
                 return
-            # a pod that another drain has moved starts all over
-            pods, earlier, left = self._pods(), pods, self._left()
-            if self._answered:
-                watch_nodes(run, await run.api(run.node_list.fresh))
-                if self.meanwhile:
-                    await self.meanwhile()
-            await note_failures(run, filter(self._is_broken, left))
-            await self._note_warnings(left)
-            cordoned -= run.state(NodeRecords).recovering  # two of these waits must never extend each other
+
+            remaining = self._remaining()
+            # A pod that another drain has moved has to start again, so it gets its full time again.
+            has_new_pods = bool(self._unready_uids() - known_pods)
+            known_pods = self._unready_uids()
+            await self._after_round(remaining)
+
+            # Nodes that are in such a wait themselves do not count: two waits must never extend each other.
+            cordoned_earlier -= run.state(NodeRecords).recovering
+            is_other_node_cordoned = not cordoned_earlier.isdisjoint(run.out_of_service)
             limit.count(
-                seconds,
-                self._missing(),
-                behind_own_node=any(map(_may_need_other_node, left)) and not cordoned.isdisjoint(run.out_of_service),
-                restarted=not self._answered or bool(pods - earlier) or self.is_delayed(left),
+                round_seconds,
+                self._missing_replicas(),
+                behind_own_node=is_other_node_cordoned and any(map(_may_need_other_node, remaining)),
+                restarted=not self._answered or has_new_pods or self.is_delayed(remaining),
             )
-            if self._answered and left and await limit.has_expired(self._declared_seconds):
+            if self._answered and remaining and await limit.has_expired(self._declared_seconds):
                 at_ceiling = limit.is_at_cap and limit.renews_cap
-                await note_failures(run, left)
-                raise await self._error(clock.monotonic() - self._since, at_ceiling=at_ceiling)
+                await note_failures(run, remaining)
+                raise await self._error(clock.monotonic() - self._began_at, at_ceiling=at_ceiling)
+
+    async def _after_round(self, remaining: Sequence[Regression]) -> None:
+        """Look for nodes that are leaving the cluster, remember which workloads are broken, and tell the operator."""
+        run = self.run
+        if self._answered:
+            watch_nodes(run, await run.api(run.node_list.fresh))
+            if self.meanwhile:
+                await self.meanwhile()
+        await note_failures(run, filter(self._is_broken, remaining))
+        await self._note_warnings(remaining)
 
     async def _timed_comparison(self, awaited: Collection[Key] | None) -> Sequence[Regression]:
         clock = self.run.world.clock
         self._compared_at = clock.monotonic()
-        found = await self.compare(awaited)
-        self._took = self._took[1], clock.monotonic() - self._compared_at
-        return found
+        regressions = await self.compare(awaited)
+        self._durations = self._durations[1], clock.monotonic() - self._compared_at
+        return regressions
 
-    def _shortest_pause(self) -> float:
-        """Between the starts of two comparisons. It follows the API server as that becomes slower or recovers."""
-        return _PAUSE_FACTOR * min(self._took)
+    def _shortest_interval(self) -> float:
+        """The least time between the starts of two comparisons. It grows when the API server is slow."""
+        return _PAUSE_FACTOR * min(self._durations)
 
     def _condition(self, quiet_until: float) -> Callable[[], Awaitable[str | None]]:
-        async def problem() -> str | None:
+        """Build the function that `until` polls. It returns the first remaining regression, or None to end the wait."""
+        run, clock = self.run, self.run.world.clock
+
+        async def first_problem() -> str | None:
             nonlocal quiet_until
-            clock, due = self.run.world.clock, self._compared_at + self._shortest_pause()
-            while clock.monotonic() < due and not self.run.stop.reason:
-                await clock.sleep(min(due - clock.monotonic(), 1.0))
-            if self.run.stop.reason:
+            due_at = self._compared_at + self._shortest_interval()
+            while clock.monotonic() < due_at and not run.stop.reason:
+                await clock.sleep(min(due_at - clock.monotonic(), 1.0))
+            if run.stop.reason:
                 return None
-            if clock.monotonic() + self._took[1] >= self._round_ends_at:
+            is_last_of_round = clock.monotonic() + self._durations[-1] >= self._round_ends_at
+            if is_last_of_round:
                 self.expire()
-            self._answered = False
-            self.found = await self._timed_comparison(self._awaited)
+            self._answered = False  # it stays False if the comparison raises an error
+            self.latest = await self._timed_comparison(self._awaited)
             self._answered = True
-            left = self._left()
-            if left and self.run.world.clock.monotonic() >= quiet_until:
-                quiet_until = self.run.world.clock.monotonic() + _ROUND_SECONDS
-                more = f" (and {len(left) - 1} more)" if len(left) > 1 else ""
-                self.run.note(f"waiting for workloads to recover: {left[0]}{more}")
-            return str(left[0]) if left else None
+            remaining = self._remaining()
+            if not remaining:
+                return None
+            if clock.monotonic() >= quiet_until:
+                quiet_until = clock.monotonic() + _ROUND_SECONDS
+                more = f" (and {len(remaining) - 1} more)" if len(remaining) > 1 else ""
+                run.note(f"waiting for workloads to recover: {remaining[0]}{more}")
+            return str(remaining[0])
 
-        return problem
+        return first_problem
 
-    async def _note_warnings(self, left: Sequence[Regression]) -> None:
+    async def _note_warnings(self, remaining: Sequence[Regression]) -> None:
         """Say once why pods do not start, because an operator may be able to repair that before the wait times out."""
         run = self.run
-        if self._has_read_warnings or run.world.clock.monotonic() - self._since < _WARNINGS_AFTER_SECONDS:
+        if self._has_read_warnings or run.world.clock.monotonic() - self._began_at < _WARNINGS_AFTER_SECONDS:
             return
         self._has_read_warnings = True
-        pods = [one.pod.awaited for one in left if one.pod and one.pod.uid and not one.pod.crash_looping]
+        pods = [lost.pod for lost in remaining if lost.pod and lost.pod.uid]
+        starting = [pod.awaited for pod in pods if not pod.crash_looping]
         with suppress(AccessError):
-            for pod, warning in (await last_warnings(run.world.cluster, pods[:_EXPLAINED])).items():
+            warnings = await last_warnings(run.world.cluster, starting[:_MAX_EXPLAINED])
+            for pod, warning in warnings.items():
                 run.note(f"last warning of {visible(str(pod))}: {warning}; the run continues if it becomes Ready")
 
     def _is_broken(self, lost: Regression) -> bool:
-        """Whether it has a failing pod, other than the replacement of an evicted one that may still be starting."""
-        pod, baseline = lost.pod, self.run.replicas.baseline
-        if not (pod and pod.pod and baseline and (served := baseline.served.get(lost.workload))):
+        """Whether the workload has a pod that is failing, and not merely starting after an eviction."""
+        replica, baseline = lost.pod, self.run.replicas.baseline
+        if not replica or not replica.pod:  # there is no unready pod to judge by
             return False
-        has_been_ready = pod.failed_at > pod.created + _SCHEDULING_SECONDS
-        return not served.is_replacement(pod) or has_been_ready or pod.crash_looping or "BackOff" in pod.reason
+        entry = baseline.served.get(lost.workload) if baseline else None
+        if entry is None:
+            return False
+        if not entry.is_replacement(replica):
+            return True
+        has_been_ready = replica.failed_at > replica.created + _SCHEDULING_SECONDS
+        return has_been_ready or replica.crash_looping or "BackOff" in replica.reason
 
-    def _left(self) -> list[Regression]:
-        return [one for one in self.found if one.key in (self._awaited or ())]
+    def _remaining(self) -> list[Regression]:
+        """The regressions of the first comparison that the latest one still has."""
+        return [lost for lost in self.latest if lost.key in self._awaited]
 
-    def _pods(self) -> set[str]:
-        return {one.pod.uid for one in self._left() if one.pod and one.pod.uid}
+    def _unready_uids(self) -> set[str]:
+        return {lost.pod.uid for lost in self._remaining() if lost.pod and lost.pod.uid}
 
-    def _missing(self) -> int:
-        return sum(one.missing for one in self._left())
+    def _missing_replicas(self) -> int:
+        return sum(lost.missing for lost in self._remaining())
 
     async def _declared_seconds(self) -> int:
-        """The longest limit of the regressions that are left, because the others may depend on that workload."""
+        """How long the slowest remaining workload may take. That applies to all, because they may depend on it."""
         clock = self.run.world.clock
-        limits, began = [0], clock.now().timestamp() - (clock.monotonic() - self._since)
-        for one in self._left():
-            if one.terminates_at:
-                limits.append(int(one.terminates_at - began) + _RECOVERY_SECONDS)
-            if one.pod and one.pod.node in self.run.state(WatchedNodes).leaving:
+        began_timestamp = clock.now().timestamp() - (clock.monotonic() - self._began_at)
+        limits = [0]
+        for lost in self._remaining():
+            replica = lost.pod
+            if lost.terminates_at:  # the replacement is only created once the old pod is gone
+                limits.append(int(lost.terminates_at - began_timestamp) + _RECOVERY_SECONDS)
+            if replica and replica.node in self.run.state(WatchedNodes).leaving:
                 limits.append(self.run.plan.recovery_limit_seconds)
-            # control plane components exit whenever their API server restarts
-            if one.pod and one.pod.crash_looping and one.workload.kind != STATIC_POD:
-                limits.append(_CRASH_LOOP_SECONDS + one.pod.proof_seconds)
+            # Static pods are exempt, because control plane components exit whenever their API server restarts.
+            if replica and replica.crash_looping and lost.workload.kind != STATIC_POD:
+                limits.append(_CRASH_LOOP_SECONDS + replica.proof_seconds)
                 continue
-            if one.pod and one.pod.pod and one.workload not in self._start_seconds:
-                read = partial(self.run.health.start_seconds, one.workload, one.pod.pod)
-                self._start_seconds[one.workload] = await self.run.api(read)
-            limits.append(max(one.seconds, self._start_seconds.get(one.workload, 0)))
+            if replica and replica.pod and lost.workload not in self._start_seconds:
+                read = partial(self.run.health.start_seconds, lost.workload, replica.pod)
+                self._start_seconds[lost.workload] = await self.run.api(read)
+            limits.append(max(lost.seconds, self._start_seconds.get(lost.workload, 0)))
         return max(limits)
 
     async def _error(self, seconds: float, *, at_ceiling: bool) -> StepError:
-        """Name every workload once, and explain the first ones."""
+        """Build the error of a timeout. It names every workload once, and explains the first ones."""
         by_workload: dict[Workload, list[Regression]] = {}
-        for one in self._left():
-            by_workload.setdefault(one.workload, []).append(one)
+        for lost in self._remaining():
+            by_workload.setdefault(lost.workload, []).append(lost)
         lines = []
-        for first, *others in list(by_workload.values())[:_EXPLAINED]:
-            nodes = [one.node for one in others if one.node]
+        for first, *others in list(by_workload.values())[:_MAX_EXPLAINED]:
+            nodes = [other.node for other in others if other.node]
             lines.append(f"  {first}" + (f" (also on {some_of(nodes)})" if nodes else ""))
             if first.advice:
                 lines.append(f"    {first.advice}")
-        if further := list(by_workload)[_EXPLAINED:]:
+        if further := list(by_workload)[_MAX_EXPLAINED:]:
             lines.append(f"  and {len(further)} more: {', '.join(map(str, further))}")
         names = ",".join(dict.fromkeys(workload.name for workload in by_workload))
         pods = [first.pod.awaited for first, *_ in by_workload.values() if first.pod and first.pod.uid]
@@ -225,4 +258,4 @@ class Recovery:
             f"s{ceiling}:\n" + "\n".join(lines),
             fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`, which "
             "the run then neither checks nor protects" + (". The flag accepts a namespace" if further else ""),
-        ).with_awaited(Awaited(nodes=[one.node for one in self._left() if one.node], pods=pods))
+        ).with_awaited(Awaited(nodes=[lost.node for lost in self._remaining() if lost.node], pods=pods))

@@ -1,4 +1,7 @@
-"""One step on one target, and the two usual ways to run it: as an action on the node, or through the API."""
+"""One step on one target, and the two usual ways to run it: through the API, or as an *action*, a script on the node.
+
+Two guards keep other clients out: the *lock* is a Lease in the cluster, and the *fence* is a file on each node.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +37,7 @@ class StepCall(Generic[S_co]):
     """A planned step on its target, as the functions in the step table receive it."""
 
     past: PastActions
+    """the run, the target, and the actions that earlier applies have run on it"""
     planned: PlannedStep
     recorded: list[str] = field(default_factory=list)
     """lines for the run's report"""
@@ -77,13 +81,13 @@ async def run_step(call: StepCall[Step]) -> None:
             await step.run(step_context(run, call.target, call.id, act, call.recorded.append))
         return
     context = step_context(run, call.target, call.id, record=call.recorded.append)
-    call.already = not step.WAITS and await run.api(lambda: step.done(context))
+    call.already = not step.WAITS and await run.api(lambda: step.done(context))  # a wait always runs
     if not call.already:
         await run.api(lambda: step.run(context))
 
 
 async def run_guarded(call: StepCall[Step], runner: ActionRunner, action: Action, attend: Attend | None = None) -> str:
-    """Run an action and return its output. On a control plane node, it passes through the run's LoadGuard."""
+    """Run an action and return its output. On a control plane, the LoadGuard protects the API server from it."""
     if isinstance(call.target, ControlPlane):
         return await call.run.state(LoadGuard).run(runner, action, attend)
     return await runner(action, attend)
@@ -125,7 +129,7 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
 async def require_lock(run: Run, target: Target) -> None:
     """Raise LockedError if another client has taken over the run; it may not have fenced this node yet.
 
-    While the API server is down, only the fence protects control planes.
+    A control plane continues without an answer, because its own API server may be the one that is down.
     """
     timeout = 0 if isinstance(target, ControlPlane) else API_PATIENCE_SECONDS
     try:

@@ -1,4 +1,8 @@
-"""Run the plan's hops and stages in order, and stop where workers are left for later."""
+"""The outer loop of `apply`: runs the plan's hops, and the stages of each hop, in order.
+
+A *hop* takes the cluster to one version, and a *stage* runs a list of steps on some nodes. In this file, `absent` has
+the uids of the plan's workers that are skipped as gone, and `limits` has the flags `--only` and `--pause-after`.
+"""
 
 from __future__ import annotations
 
@@ -25,10 +29,10 @@ from kubectl_upgrade.steps.targets import Managed, Target, Worker
 
 
 async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
-    """Run everything in the plan that is not done yet, within the limits. `absent`: uids of workers that are skipped.
+    """Run everything in the plan that is not done yet, within the limits.
 
-    After an error, steps in progress are finished and the run ends. StoppedError at a pause, and if `only` leaves
-    workers for later; but StepError if the run has damaged workloads by then.
+    After an error, steps in progress are finished and the run ends. A pause raises StoppedError, and so does `--only`
+    if it leaves workers for later. If the run has damaged workloads by then, StepError is raised instead.
     """
     try:
         for hop in run.plan.hops:
@@ -50,38 +54,51 @@ async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], 
     if stage.follows_hop:
         _require_all_workers(run, hop, absent, limits)
     targets = _present(run, hop, stage, absent)
+    # The step table says what the engine does before and after a stage that contains certain steps.
     handlings = handlings_of(*(planned.step for planned in stage.steps))
-    for before in (one.before_stage for one in handlings if one.before_stage):
-        await before(run, hop, stage)
+    for handling in handlings:
+        if handling.before_stage:
+            await handling.before_stage(run, hop, stage)
     chosen = _chosen(targets, limits)
-    run.state(NextStage).during = None
-    following = next(iter(hop.stages[hop.stages.index(stage) + 1 :]), None)
-    if following and following.prepare_ahead and not is_pause_after(run, hop, stage, limits.pause_after):
-        run.state(NextStage).announce(hop, following, _chosen(_present(run, hop, following, absent), limits))
-    await run_stage(run, hop, stage, targets if is_baseline_stage(stage) or stage.ignores_only else chosen)
-    for after in (one.after_stage for one in handlings if one.after_stage):
-        await after(run, hop, stage)
-    is_requested = is_pause_after(run, hop, stage, limits.pause_after)
+    _let_next_stage_prepare(run, hop, stage, absent, limits)
+    ignores_only_flag = is_baseline_stage(stage) or stage.ignores_only
+    await run_stage(run, hop, stage, targets if ignores_only_flag else chosen)
+    for handling in handlings:
+        if handling.after_stage:
+            await handling.after_stage(run, hop, stage)
+
+    is_pause_requested = is_pause_after(run, hop, stage, limits.pause_after)
     try:
-        if len(chosen) == len(targets):
+        if len(chosen) == len(targets):  # the plan's own soak and pause only follow a complete stage
             await soak_and_pause(run, hop, stage)
-        if is_requested:
+        if is_pause_requested:
             await pause_on_request(run, hop, stage)
     except StoppedError as pause:
-        if is_requested and not run.stop.reason:  # also if the plan itself pauses here
+        if is_pause_requested and not run.stop.reason:  # also if the plan itself pauses here
             pause.next_pause_after = next_pause_after(run, hop, stage, limits.pause_after)
         raise
 
 
+def _let_next_stage_prepare(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], limits: Limits) -> None:
+    """Let nodes of the next stage run their non-disruptive first steps during this one, unless a pause lies between."""
+    run.state(NextStage).during = None
+    later_stages = hop.stages[hop.stages.index(stage) + 1 :]
+    next_stage = later_stages[0] if later_stages else None
+    if next_stage and next_stage.prepare_ahead and not is_pause_after(run, hop, stage, limits.pause_after):
+        targets = _present(run, hop, next_stage, absent)
+        run.state(NextStage).announce(hop, next_stage, _chosen(targets, limits))
+
+
 def _present(run: Run, hop: Hop, stage: Stage, absent: frozenset[str]) -> list[Target]:
+    """Return the stage's targets that are still in the cluster. Not every kind of target has a uid."""
     return [target for target in targets_of(run.plan, hop, stage) if getattr(target, "uid", "") not in absent]
 
 
 def _chosen(targets: Sequence[Target], limits: Limits) -> list[Target]:
-    """The targets that `only` does not leave for a later apply."""
-    return [
-        one for one in targets if not limits.only or one.name in limits.only or not isinstance(one, Worker | Managed)
-    ]
+    """Return the targets that `--only` allows. It restricts only workers and Cluster API objects."""
+    if not limits.only:
+        return list(targets)
+    return [target for target in targets if target.name in limits.only or not isinstance(target, Worker | Managed)]
 
 
 def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Limits) -> None:
@@ -98,51 +115,50 @@ def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Lim
 
 
 def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
-    """StepError if workers could not be drained: they must be done before the next hop. Nodes that left the cluster are
-    ignored.
-    """
+    """Raise StepError if workers of the hop could not be drained, unless they have left the cluster since."""
     gone = {node.name for pool in run.plan.pools for node in pool.nodes if node.uid in absent}
     skipped = map(TargetId.parse, run.history.skipped)
-    left = [str(one) for one in skipped if one.hop == str(hop.to) and one.target not in gone]
-    if left:
-        told = "\n".join(f"  {subject}: {run.history.skipped[subject]}" for subject in left)
-        workers = "1 worker was" if len(left) == 1 else f"{len(left)} workers were"
+    in_hop = (target_id for target_id in skipped if target_id.hop == str(hop.to))
+    to_retry = [str(target_id) for target_id in in_hop if target_id.target not in gone]
+    if to_retry:
+        reasons = "\n".join(f"  {target_id}: {run.history.skipped[target_id]}" for target_id in to_retry)
+        workers = "1 worker was" if len(to_retry) == 1 else f"{len(to_retry)} workers were"
         work = "maintained" if hop.is_maintenance else f"upgraded to {hop.to}"
         raise StepError(
-            f"{workers} skipped and not {work}:\n{told}",
+            f"{workers} skipped and not {work}:\n{reasons}",
             fix="make sure that the pods listed above can be evicted, then run apply again to retry these nodes",
         )
 
 
 def _unfinished(run: Run, hop: Hop, absent: frozenset[str]) -> list[str]:
-    """Names of the hop's targets that are not done. They must be done before the next hop starts."""
-    left = (
-        stage_target.target.name
-        for stage_target in stage_targets(run.plan)
-        if stage_target.hop is hop
-        and not stage_target.stage.follows_hop
-        and getattr(stage_target.target, "uid", "") not in absent
-        and str(stage_target) not in run.history.targets_done
-    )
-    return list(dict.fromkeys(left))
+    """Return the names of the targets that have yet to finish the hop, each once."""
+    names = []
+    for stage_target in stage_targets(run.plan):
+        if stage_target.hop is not hop or stage_target.stage.follows_hop:
+            continue
+        is_present = getattr(stage_target.target, "uid", "") not in absent
+        if is_present and str(stage_target) not in run.history.targets_done:
+            names.append(stage_target.target.name)
+    return list(dict.fromkeys(names))
 
 
 async def _report_joined(run: Run) -> None:
-    """At the end, name older workers that are not in the plan. Nodes of Machines are upgraded by their controllers."""
+    """Name the workers that still run an older kubelet because they are not in the plan."""
     if run.plan.is_maintenance:
         return
-    known = {node.uid for pool in run.plan.pools for node in pool.nodes}
+    planned_uids = {node.uid for pool in run.plan.pools for node in pool.nodes}
     try:
-        found = await run.api(lambda: read_nodes(run.world.cluster))
-        others = [node for node in found if not node.control_plane and not node.windows and node.uid not in known]
-        old = [node for node in others if node.kubelet < run.plan.cluster.to]
-        owned = objects_of_cluster(await read_machines(run.world.cluster), found).owners if old else {}
+        nodes = await run.api(lambda: read_nodes(run.world.cluster))
+        workers = [node for node in nodes if not node.control_plane and not node.windows]
+        outdated = [node for node in workers if node.uid not in planned_uids and node.kubelet < run.plan.cluster.to]
+        # The node of a Cluster API Machine is upgraded by its controller, so a new plan would not help it.
+        owned = objects_of_cluster(await read_machines(run.world.cluster), nodes).owners if outdated else {}
     except (AccessError, PreflightError):
         return  # not worth a failure: the plan is done
-    joined = [f"{node.name} ({node.kubelet})" for node in old if node.name not in owned]
+    joined = [f"{node.name} ({node.kubelet})" for node in outdated if node.name not in owned]
     if joined:
-        later = f"to upgrade them: {plan_again(run.plan, reached=run.plan.cluster.to, all_workers=True)}"
-        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; {later}")
-    kept = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in old if node.name in owned]
-    if kept:
-        run.note(f"warning: these Machines were not replaced, and still run an older kubelet: {some_of(kept)}")
+        advice = f"to upgrade them: {plan_again(run.plan, reached=run.plan.cluster.to, all_workers=True)}"
+        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; {advice}")
+    machines = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in outdated if node.name in owned]
+    if machines:
+        run.note(f"warning: these Machines were not replaced, and still run an older kubelet: {some_of(machines)}")

@@ -1,4 +1,4 @@
-"""Lets nodes of the next stage prepare during a step of the current one."""
+"""Saves time by letting nodes of the next stage run their first, non-disruptive steps during a step of this one."""
 
 from __future__ import annotations
 
@@ -21,25 +21,26 @@ from kubectl_upgrade.steps.targets import Target
 
 @dataclass(slots=True)
 class NextStage:
-    """The state of one apply."""
+    """Which nodes of the next stage may prepare early, and when. Each apply has one instance."""
 
     during: PlannedStep | None = None
+    """the step of the current stage during which they prepare"""
     waiting: list[StageTarget] = field(default_factory=list)
     visits: dict[str, Visit] = field(default_factory=dict)
-    """by `hop/stage/target`"""
+    """the work of those that have started, by `hop/stage/target`; their own stage continues it"""
 
     def announce(self, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:
         """Let all control planes of this stage prepare early, or the first worker: the others do so in their queue."""
         self.during = overlapped_step(hop, stage)
         if stage.works_on_pool:
             targets = targets[:1]
-        self.waiting = [StageTarget(hop, stage, one) for one in targets]
+        self.waiting = [StageTarget(hop, stage, target) for target in targets]
 
 
 async def do_step_while_next_stage_prepares(past: PastActions, planned: PlannedStep) -> float:
     """Like `do_step`. If the next stage prepares during this step, returns the seconds until both have ended."""
     run, began = past.run, past.run.world.clock.monotonic()
-    # once a later action has started, this node's etcd member may be down
+    # Nothing may overlap if an earlier apply has started a later action, because this node's etcd member may be down.
     if planned is not run.state(NextStage).during or any(map(past.attempt, past.actions_after(planned))):
         return await do_step(past, planned)
 
@@ -67,7 +68,7 @@ async def _prepare_next_stage(run: Run) -> None:
         stage_target = following.waiting.pop(0)
         visit = following.visits[str(stage_target)] = await Visit.of(run, stage_target)
         await visit.prepare_ahead()
-        if visit.error and (
-            isinstance(visit.error, LockedError | StoppedError) or not stage_target.stage.works_on_pool
-        ):
+        # A worker's own failure is kept for its turn, where it counts against maxFailures.
+        can_wait = stage_target.stage.works_on_pool and not isinstance(visit.error, LockedError | StoppedError)
+        if visit.error and not can_wait:
             raise visit.error

@@ -1,4 +1,8 @@
-"""Run the targets of one stage, as many at once as the plan allows."""
+"""Runs the targets of one stage, as many at once as the plan allows, and decides which of their errors stop the run.
+
+A *stage* is a list of steps, and a *target* is what they run on: usually a node, or else the whole cluster or a
+MachineDeployment. A `StageTarget` is one target in one stage; as a string, it is that pair's key in the run's history.
+"""
 
 from __future__ import annotations
 
@@ -28,50 +32,63 @@ from kubectl_upgrade.steps.targets import Target, WholeCluster, Worker
 async def run_stage(run: Run, hop: Hop, stage: Stage, targets: Sequence[Target]) -> None:
     """Run those of the targets that are not done yet. Raises the errors that stop the run."""
     of_stage = (StageTarget(hop, stage, target) for target in targets)
-    left = [stage_target for stage_target in of_stage if str(stage_target) not in run.history.targets_done]
-    if not left:
+    pending = [stage_target for stage_target in of_stage if str(stage_target) not in run.history.targets_done]
+    if not pending:
         return
     await require_control_plane_window(run, hop, stage)
-    alone = len(run.plan.control_planes) == 1 and isinstance(left[0].target, ControlPlane)
-    if alone and stage.restarts_components:
-        held = stage.holds_connections and not stage.may_reboot
-        requests = "API requests" if run.plan.holds_local_pods else "its pods' API requests fail, and all others"
-        effect = f"{requests} wait" if held else "the API is unavailable"
-        run.note(f"there is only one control plane: {effect} while it restarts")
-    run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in left)))
+    is_only_control_plane = len(run.plan.control_planes) == 1 and isinstance(pending[0].target, ControlPlane)
+    if is_only_control_plane and stage.restarts_components:
+        run.note(f"there is only one control plane: {_effect_of_restart(run, stage)} while it restarts")
+    run.watch(StageBegins(str(hop.to), stage.stage, tuple(stage_target.target.name for stage_target in pending)))
     if not stage.is_non_disruptive:
         await ensure_baseline(run)
-    # until workers that an earlier apply left cordoned or down recover, maxUnavailable may allow no others
-    unavailable = await _left_unavailable(run, stage, left)
-    ordered = sorted(left, key=lambda stage_target: stage_target.target.name not in unavailable)
-    _raise_errors(run, stage, left, await _run_targets(run, stage, ordered, _queue(run, ordered, len(unavailable))))
+    # Workers that an earlier apply left cordoned or down go first, because they may use up maxUnavailable.
+    unavailable = await _left_unavailable(run, stage, pending)
+    ordered = sorted(pending, key=lambda stage_target: stage_target.target.name not in unavailable)
+    errors = await _run_targets(run, stage, ordered, _queue(run, ordered, len(unavailable)))
+    _raise_errors(run, stage, pending, errors)
 
 
-async def _left_unavailable(run: Run, stage: Stage, left: Sequence[StageTarget]) -> set[str]:
-    """Names of the workers that an earlier apply left cordoned or down."""
-    changed = frozenset() if stage.is_non_disruptive else run.history.changed_nodes(run.plan)
-    workers = [(one, one.target) for one in left if isinstance(one.target, Worker) and one.target.name in changed]
-    nodes = await run.api(run.node_list.fresh) if workers else ()
-    return {
-        worker.name
-        for one, worker in workers
-        if is_down(run, worker, nodes) and await read_phase(run, one) is Phase.DISRUPTED
-    }
+def _effect_of_restart(run: Run, stage: Stage) -> str:
+    """Describe what clients notice while the only API server restarts."""
+    if not stage.holds_connections or stage.may_reboot:
+        return "the API is unavailable"
+    if run.plan.holds_local_pods:
+        return "API requests wait"
+    return "its pods' API requests fail, and all others wait"
 
 
-def _queue(run: Run, left: Sequence[StageTarget], unavailable: int) -> WorkerQueue | None:
-    """The queue of a pool's workers. Its first worker finishes alone, so a fault of the whole pool damages one node.
+async def _left_unavailable(run: Run, stage: Stage, pending: Sequence[StageTarget]) -> set[str]:
+    """Return the names of the workers that an earlier apply left cordoned or down."""
+    if stage.is_non_disruptive:
+        return set()
+    changed_names = run.history.changed_nodes(run.plan)
+    workers = [target for _, _, target in pending if isinstance(target, Worker)]
+    changed = [worker for worker in workers if worker.name in changed_names]
+    nodes = await run.api(run.node_list.fresh) if changed else ()
+    unavailable = set()
+    for worker in changed:
+        stage_target = StageTarget(pending[0].hop, stage, worker)
+        if is_down(run, worker, nodes) and await read_phase(run, stage_target) is Phase.DISRUPTED:
+            unavailable.add(worker.name)
+    return unavailable
 
-    Those that are already `unavailable` continue together, because the pods of one may be waiting for another.
-    """
-    hop, stage, first = left[0]
+
+def _queue(run: Run, pending: Sequence[StageTarget], unavailable: int) -> WorkerQueue | None:
+    """Build the queue that gives the workers of a pool their turns. Other stages need none."""
+    hop, stage, first = pending[0]
     if not (stage.works_on_pool or stage.prepare_ahead) or not isinstance(first, Worker):
         return None
-    targets = [stage_target.target for stage_target in left]
+    targets = [stage_target.target for stage_target in pending]
+    names = [target.name for target in targets]
     at_once = nodes_at_once(stage, targets)
-    stages = [other.stage for other in hop.stages if other.works_on_pool]
-    proven = any(_is_finished(run, f"{hop.to}/{name}/{node.name}") for node in first.pool.nodes for name in stages)
-    return WorkerQueue([target.name for target in targets], at_once, at_once if proven else max(unavailable, 1))
+    pool_stages = [other.stage for other in hop.stages if other.works_on_pool]
+    history_keys = (f"{hop.to}/{name}/{node.name}" for node in first.pool.nodes for name in pool_stages)
+    if any(_is_finished(run, key) for key in history_keys):
+        return WorkerQueue(names, at_once, at_first=at_once)
+    # The pool's first worker finishes alone, so that a fault of the whole pool damages only one node. But those that
+    # are already unavailable continue together, because the pods of one may be waiting for another.
+    return WorkerQueue(names, at_once, at_first=max(unavailable, 1))
 
 
 def _is_finished(run: Run, subject: str) -> bool:
@@ -80,35 +97,30 @@ def _is_finished(run: Run, subject: str) -> bool:
 
 
 async def _run_targets(
-    run: Run, stage: Stage, left: Sequence[StageTarget], queue: WorkerQueue | None
+    run: Run, stage: Stage, pending: Sequence[StageTarget], queue: WorkerQueue | None
 ) -> list[UpgradeError]:
-    """Run the targets, several at once if the stage allows it, and return their errors. After more failures than
-    maxFailures no further target starts; those in progress finish their step.
-
-    Control planes always run alone. If several unpack images on a shared disk, all etcd members and API servers slow
-    down together, and a load balancer may drop every one of them.
-    """
+    """Run the targets and return their errors. Beyond maxFailures, those in progress stop after their current step."""
     errors: list[UpgradeError] = []
-    targets = [stage_target.target for stage_target in left]
-    by_name = {stage_target.target.name: stage_target for stage_target in left}
+    targets = [stage_target.target for stage_target in pending]
+    by_name = {stage_target.target.name: stage_target for stage_target in pending}
 
     async def perform(stage_target: StageTarget) -> None:
         try:
             async with queue.enter(stage_target.target.name) if queue else nullcontext() as turn:
                 await _run_target(run, stage_target, turn)
                 if queue and _is_finished(run, str(stage_target)):
-                    queue.widen()
+                    queue.widen()  # one worker has succeeded, so the others may run several at a time
         except UpgradeError as error:
             if _can_be_prepared_later(run, stage_target, error):
                 run.note(f"{stage_target.target.name} is not prepared; this is retried during its upgrade: {error}")
                 return
             errors.append(error)
-            if not isinstance(error, StoppedError):
+            is_failure = not isinstance(error, StoppedError)
+            if is_failure:
                 run.failed.add(stage_target.target.name)
-            failed = sum(not isinstance(e, StoppedError) for e in errors)
-            if failed > stage.max_failures:
+            if len(_failures(errors)) > stage.max_failures:
                 run.stop.ask(f"stopped because {stage_target} failed")
-            if not isinstance(error, StoppedError):
+            if is_failure:
                 # record it now: this client may be killed while other targets finish
                 await record_stop(run, error)
             if isinstance(error, StepError):  # this takes time, so other targets are stopped first
@@ -122,20 +134,26 @@ async def _run_targets(
     return errors
 
 
+def _failures(errors: Sequence[UpgradeError]) -> list[UpgradeError]:
+    """Leave out the errors of targets that were only stopped, for example by Ctrl-C or a maintenance window."""
+    return [error for error in errors if not isinstance(error, StoppedError)]
+
+
 async def for_each_target(do: Callable[[Target], Awaitable[object]], stage: Stage, targets: Sequence[Target]) -> None:
     """Call `do` for each target, for as many at once as the stage allows."""
 
-    async def for_each(lane: tuple[Sequence[Target], int]) -> None:
-        await run_limited(do, lane[0], at_once=lane[1])
+    async def run_lane(lane: tuple[Sequence[Target], int]) -> None:
+        lane_targets, at_once = lane
+        await run_limited(do, lane_targets, at_once=at_once)
 
-    await run_limited(for_each, _lanes(stage, targets))
+    await run_limited(run_lane, _lanes(stage, targets))
 
 
 def _lanes(stage: Stage, targets: Sequence[Target]) -> list[tuple[Sequence[Target], int]]:
-    """Groups of targets that run side by side, each with the number of its targets that run at once.
+    """Split the targets into lanes that run side by side. Each comes with the number of its targets that run at once.
 
-    Parallel stages change nothing on nodes, but downloads and unpacking load the disks, so their control planes run one
-    at a time, too.
+    Control planes run one at a time, even in a parallel stage. If several unpack images on a shared disk, all etcd
+    members and API servers slow down together, and a load balancer may drop every one of them.
     """
     if stage.parallel:
         control_planes = [target for target in targets if isinstance(target, ControlPlane)]
@@ -143,7 +161,7 @@ def _lanes(stage: Stage, targets: Sequence[Target]) -> list[tuple[Sequence[Targe
         return [(control_planes, 1), (others, stage.at_once or PARALLEL)]
     if any(isinstance(target, ControlPlane | WholeCluster) for target in targets):
         return [(targets, 1)]
-    # the WorkerQueue holds back those that only prepare
+    # As many workers again may start in order to prepare. The WorkerQueue then holds them until their turn.
     return [(targets, nodes_at_once(stage, targets) * (2 if stage.prepare_ahead else 1))]
 
 
@@ -151,48 +169,50 @@ async def _run_target(run: Run, stage_target: StageTarget, turn: Turn | None) ->
     """Work on one target, and report its start and its end. After a stop request it does not start."""
     run.raise_if_stopped(str(stage_target))
     names = str(stage_target.hop.to), stage_target.stage.stage, stage_target.target.name
-    how: Literal["done", "skipped", "failed", "stopped"] = "failed"
+    outcome: Literal["done", "skipped", "failed", "stopped"] = "failed"
     run.watch(TargetBegins(*names))
     try:
         await work_on(run, stage_target, turn)
-        how = "skipped" if str(stage_target) in run.history.skipped else "done"
+        outcome = "skipped" if str(stage_target) in run.history.skipped else "done"
     except StoppedError:
-        how = "stopped"
+        outcome = "stopped"
         raise
     finally:
-        run.watch(TargetEnds(*names, how))
+        run.watch(TargetEnds(*names, outcome))
 
 
 def _can_be_prepared_later(run: Run, stage_target: StageTarget, error: UpgradeError) -> bool:
-    """May the run continue although this worker could not be prepared? Yes, if the hop has changed nodes already: a
-    half-done hop is worse, and what is missing is downloaded during installation.
-    """
+    """Whether the run may continue although this worker could not be prepared."""
     if isinstance(error, StoppedError | LockedError) or not isinstance(stage_target.target, Worker):
         return False
+    # Once the hop has changed nodes, stopping is worse: the worker can download what it lacks during its upgrade.
     return stage_target.stage.is_non_disruptive and bool(run.history.changed_nodes(run.plan, stage_target.hop))
 
 
-def _raise_errors(run: Run, stage: Stage, left: Sequence[StageTarget], errors: Sequence[UpgradeError]) -> None:
-    """Raise the errors of a stage that stop the run."""
+def _raise_errors(run: Run, stage: Stage, pending: Sequence[StageTarget], errors: Sequence[UpgradeError]) -> None:
+    """Raise the error that best explains why the run stops after this stage, if it does."""
     history = run.history
-    failures = [error for error in errors if not isinstance(error, StoppedError)]
-    lost = next((error for error in failures if isinstance(error, LockedError)), None)
-    if lost:
-        raise lost  # it has stopped everything else as well
+    failures = _failures(errors)
+    stops = [error for error in errors if isinstance(error, StoppedError)]
+    for failure in failures:
+        if isinstance(failure, LockedError):
+            raise failure  # losing the lock has stopped everything else as well
     if failures and (stage.max_failures or len(failures) > 1):
-        # too few failures to stop the stage: say what else stopped it, such as a window
-        further = [] if run.stop.reason else [error for error in errors if isinstance(error, StoppedError)][:1]
-        told = "\n".join(f"  {error}" for error in [*failures, *further])
-        done = sum(str(one) in history.targets_done and one.target.name not in run.failed for one in left)
+        # If the failures were too few to stop the stage, also say what did, such as a maintenance window.
+        shown = failures if run.stop.reason else [*failures, *stops[:1]]
+        details = "\n".join(f"  {error}" for error in shown)
+        not_failed = [stage_target for stage_target in pending if stage_target.target.name not in run.failed]
+        done = sum(str(stage_target) in history.targets_done for stage_target in not_failed)
         raise StepError(
-            f"{len(failures)} of {len(left)} targets of {stage.stage} failed, "
-            f"{done} {'is' if done == 1 else 'are'} done:\n{told}",
+            f"{len(failures)} of {len(pending)} targets of {stage.stage} failed, "
+            f"{done} {'is' if done == 1 else 'are'} done:\n{details}",
             fix=failures[0].fix,
             resumable=failures[0].resumable,
         )
     if errors:
-        raise (failures or errors)[0]
-    if stage.after is not None and all(str(stage_target) in history.skipped for stage_target in left):
+        raise failures[0] if failures else stops[0]
+    # A soak or a pause follows a canary stage, and needs at least one upgraded node to observe.
+    if stage.after is not None and all(str(stage_target) in history.skipped for stage_target in pending):
         raise StepError(
             f"every node of {stage.stage} was skipped, so there is nothing to check before others are upgraded",
             fix="make sure that the pods listed above can be evicted, then run apply again",

@@ -1,4 +1,7 @@
-"""Runs one step between two entries in the journal, together with whatever the step table adds to it."""
+"""Runs one step, and records its start and its result in the run's journal.
+
+A `Handling` is a row of `step_table.py`. It adds functions that the engine calls before, around or after certain steps.
+"""
 
 from __future__ import annotations
 
@@ -18,26 +21,29 @@ from kubectl_upgrade.steps.targets import WholeCluster, machine
 
 async def do_step(past: PastActions, planned: PlannedStep) -> float:
     """Run a step, unless it is known to be done. Returns its duration, without the time in `before` and `around`."""
-    call, handlings = StepCall[Step](past, planned), handlings_of(planned.step)
-    if any(one.skip(call) for one in handlings if one.skip) or past.is_done(planned):
+    call = StepCall[Step](past, planned)
+    handlings = handlings_of(planned.step)
+    is_unnecessary = any(row.skip(call) for row in handlings if row.skip)
+    if is_unnecessary or past.is_done(planned):
         return 0.0
     async with AsyncExitStack() as stack:
-        for one in handlings:
-            if one.before:
-                await one.before(call)
-            if one.around:
-                await stack.enter_async_context(one.around(call))
+        for row in handlings:
+            if row.before:
+                await row.before(call)
+            if row.around:
+                await stack.enter_async_context(row.around(call))
         return await _run_in_journal(call, handlings)
 
 
 async def _run_in_journal(call: StepCall[Step], handlings: tuple[Handling[Any], ...]) -> float:
     async def work() -> StepResult:
-        await next((one.run for one in handlings if one.run), run_step)(call)
-        for one in handlings:
-            if one.after:
-                await one.after(call)
+        perform = next((row.run for row in handlings if row.run), run_step)  # a row may replace the default
+        await perform(call)
+        for row in handlings:
+            if row.after:
+                await row.after(call)
         return StepResult(call.recorded, call.already)
 
-    on_node = not isinstance(call.target, WholeCluster) and all(one.diagnostics for one in handlings)
+    saves_node_logs = not isinstance(call.target, WholeCluster) and all(row.diagnostics for row in handlings)
     journal = StepJournal(call.run.world, call.run.history, call.run.watch, partial(FailureCauses.of, call.run))
-    return await journal.run(call.id, call.step.TITLE, work, machine(call.node) if on_node else None)
+    return await journal.run(call.id, call.step.TITLE, work, machine(call.node) if saves_node_logs else None)

@@ -1,6 +1,7 @@
-"""Takes one node through a stage: its gate, its fence, its steps and its recovery.
+"""Takes one target, usually a node, through a stage. `work_on` has the whole sequence.
 
-The other kinds of targets (the whole cluster, a MachineDeployment, a Cluster) take the same path where it applies.
+The node waits for its *turn* in its pool's queue, and then at its *gate* until the cluster can spare it. The run then
+records what the node runs, performs the steps, and waits until everything that was recorded is back.
 """
 
 from __future__ import annotations
@@ -36,16 +37,18 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
     if str(stage_target) in run.history.targets_done:
         return
     run.raise_if_stopped(str(stage_target))
+    # A best-effort stage never stops the run, so it simply omits a worker that is gone.
     if stage_target.stage.is_best_effort and await reason_to_leave_out(run, stage_target.target):
         await run.history.record(journal_event.TargetDone(str(stage_target), between=0))
         return
+    # The visit already exists if the node has prepared during the previous stage.
     visit = run.state(NextStage).visits.pop(str(stage_target), None) or await Visit.of(run, stage_target)
     try:
         async with _skipping_if_necessary(run, visit):
             await _wait_for_turn(run, visit, turn)
             with visit.at_gate.running(run):
                 await pass_gate(run, stage_target, visit.phase)
-            # also if it has prepared ahead: it must not be drained unless it still responds
+            # Connect even if the node has prepared ahead, because it must not be drained unless it still responds.
             await visit.connect()
             await visit.prepare()
             if turn:
@@ -71,6 +74,7 @@ async def _wait_for_turn(run: Run, visit: Visit, turn: Turn | None) -> None:
 
 @asynccontextmanager
 async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
+    """Suppress an error of the block if the plan allows skipping the node, or if the node has left the cluster."""
     stage_target = visit.past.stage_target
     try:
         yield
@@ -81,16 +85,17 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
     except UpgradeError as error:
         if stage_target.stage.is_best_effort:
             await run.history.record(journal_event.TargetDone(str(stage_target), between=0))
-            run.note(f"{stage_target.target.name}: {stage_target.stage.steps[0].step.failure_note(error.message)}")
+            first_step = stage_target.stage.steps[0].step
+            run.note(f"{stage_target.target.name}: {first_step.failure_note(error.message)}")
             return
         if isinstance(stage_target.target, Worker):
             await wait_if_leaving(run, stage_target.target.name)
-        gone = await reason_to_leave_out(run, stage_target.target)
-        # a gate that has stopped the whole run did not fail because of this worker
-        if not gone or run.stop.reason:
+        why_gone = await reason_to_leave_out(run, stage_target.target)
+        # If a gate has stopped the whole run, this worker's absence is not what caused the error.
+        if not why_gone or run.stop.reason:
             raise
         await remove_marks_of_skipped(run, stage_target.target)
         await run.history.record(journal_event.TargetDone(str(stage_target), between=0, left=True))
-        if gone in {LEFT, REPLACED}:
-            await require_harmless_departure(run, stage_target.target.name, replaced=gone == REPLACED)
-        run.note(f"{stage_target.target.name} {gone}: skipped")
+        if why_gone in {LEFT, REPLACED}:
+            await require_harmless_departure(run, stage_target.target.name, replaced=why_gone == REPLACED)
+        run.note(f"{stage_target.target.name} {why_gone}: skipped")

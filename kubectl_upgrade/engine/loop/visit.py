@@ -1,4 +1,9 @@
-"""What one apply remembers of a target in a stage, and the target's preparation, before or in its turn."""
+"""A `Visit` is the work of one apply on one target of a stage: it connects to the node, runs steps, and times them.
+
+The first steps of a stage do not disrupt a node, so it may *prepare ahead*: run them while it waits for its turn.
+Before any step, the client checks two guards against other clients. The *lock* is a Lease in the cluster, and the
+*fence* is a file on the node that names the only client that may change it.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +51,7 @@ class Visit:
     """The work of one apply on one target of a stage."""
 
     past: PastActions
+    """the run, the target, and the actions that earlier applies have run on it"""
     phase: Phase
     """the phase in which this apply found the target"""
     is_prepared: bool = False
@@ -53,26 +59,28 @@ class Visit:
     """why it could not prepare ahead"""
     at_gate: Stopwatch = field(default_factory=Stopwatch)
     outside_steps: Stopwatch = field(default_factory=Stopwatch)
+    """the engine's own overhead, before and between the steps"""
 
     @staticmethod
     async def of(run: Run, stage_target: StageTarget) -> Visit:
         return Visit(PastActions(run, stage_target), await read_phase(run, stage_target))
 
     async def prepare_ahead(self) -> None:
-        """Prepare before the target's turn, if it may. An error is kept for its turn: stopping the run now would leave
-        the nodes before it drained, and would ignore the maxFailures of its own stage.
-        """
+        """Prepare before the target's turn, if it may."""
         run, stage_target = self.past.run, self.past.stage_target
-        if self.is_prepared or self.error or not await may_prepare_ahead(run, stage_target, self.phase):
+        if self.is_prepared or self.error:
+            return
+        if not await may_prepare_ahead(run, stage_target, self.phase):
             return
         try:
             await self.connect(name_in_lock=False)
             await self.prepare()
         except UpgradeError as error:
+            # Keep it for the target's turn. Stopping now would leave other nodes drained, and ignore maxFailures.
             self.error = error
 
     async def connect(self, *, name_in_lock: bool = True) -> None:
-        """Fence the node, read what has run on it, and confirm the lock. Raises an error if it is unreachable."""
+        """Fence the node, read what has run on it, and confirm the lock. `name_in_lock` shows the node in `status`."""
         run, stage_target = self.past.run, self.past.stage_target
         run.raise_if_stopped(str(stage_target))
         with self.outside_steps.running(run):
@@ -95,6 +103,7 @@ class Visit:
         with self.outside_steps.running(self.past.run):
             for planned in steps:
                 self.past.run.raise_if_stopped(str(self.past.stage_target))
+                # The stopwatch runs during the whole loop, so the time of the step itself is subtracted.
                 self.outside_steps.seconds -= await do(self.past, planned)
 
     async def record_done(self) -> None:
@@ -105,15 +114,19 @@ class Visit:
         )
 
     async def _fence_and_read(self, run: Run, target: NodeTarget) -> HostFacts:
-        just_found_unused = await _fence(run, target)
-        # if no earlier apply has run anything here, it is enough to know that the node still responds
-        if self.phase is Phase.UNTOUCHED and was_unused(run, target):
-            return HostFacts(run=NOTHING_RAN) if just_found_unused else await _read_node(run, target, ("run",))
-        return await _read_node(run, target, PROOFS)
+        """Fence the node, and read only as much as is needed to tell which steps are already done."""
+        has_no_actions = await _fence(run, target)
+        if self.phase is not Phase.UNTOUCHED or not was_unused(run, target):
+            # An earlier apply may have run steps here, so read the facts that prove their effects.
+            return await _read_node(run, target, PROOFS)
+        if has_no_actions:
+            return HostFacts(run=NOTHING_RAN)
+        # Only this apply has used the node, so it is enough to know that it still responds.
+        return await _read_node(run, target, ("run",))
 
 
 async def _fence(run: Run, target: NodeTarget) -> bool:
-    """Fence the node. An error includes the node's name, not only its address."""
+    """Fence the node, and return whether it has just reported that no action has run on it."""
     try:
         return await fence_node(run, target)
     except NodeUnreachableError as error:
@@ -125,10 +138,11 @@ async def _read_node(run: Run, target: NodeTarget, facts: Sequence[str]) -> Host
     """Read what earlier applies left on the node. This retries, because the node may be booting."""
 
     async def ask() -> HostFacts:
-        found = (await probe_hosts(run.world.nodes, [machine(target)], facts))[target.name]
-        if isinstance(found, Unknown):
-            raise NodeUnreachableError(found.reason)
-        return found
+        hosts = await probe_hosts(run.world.nodes, [machine(target)], facts)
+        host = hosts[target.name]
+        if isinstance(host, Unknown):
+            raise NodeUnreachableError(host.reason)
+        return host
 
     try:
         return await retry_ssh(run.world.clock, ask)
@@ -138,7 +152,7 @@ async def _read_node(run: Run, target: NodeTarget, facts: Sequence[str]) -> Host
 
 
 async def _confirm_lock(run: Run, stage_target: StageTarget, *, name_in_lock: bool) -> None:
-    """If the lock was lost, remove the fence that was just set on a worker."""
+    """Raise LockedError if another client has taken the lock, after removing the fence just set on a worker."""
     try:
         if name_in_lock:
             await run.api(lambda: lock.note_step(run.world.cluster, run.fence, str(stage_target), progress_of(run)))

@@ -1,4 +1,9 @@
-"""Runs an action on a node as a systemd unit. Attaches if it is already running, and restarts it after a reboot."""
+"""Runs an action on a node, and waits for its result.
+
+An *action* is the shell script of a step. It runs as a systemd unit, so it survives a lost connection or a killed
+client. Each *attempt* has its own unit, whose name ends with the attempt's number. Starting a unit that already exists
+only *attaches* to it, which is how a later apply picks up its result. After a reboot, the next attempt starts.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +32,7 @@ from kubectl_upgrade.world import Clock, Fence, Machine, Nodes, UnitStatus
 
 T = TypeVar("T")
 StillRuns: TypeAlias = Callable[[], Awaitable[bool]]
-"""Waits a moment. False once the action has ended, or has passed its time limit."""
+"""Waits a moment, and returns False once the action has ended, or has passed its time limit."""
 Attend: TypeAlias = Callable[[StillRuns], Awaitable[None]]
 """The client's part of an action that needs one. It is called after each start of the action."""
 _WAIT_SECONDS, _POLL_SECONDS = 30, 2
@@ -61,16 +66,17 @@ class ActionRunner:
     fence: Fence
     id: StepId
     last: Attempt | None
+    """the latest attempt that the node has a record of"""
     progress: Callable[[str], None]
     command: str = "apply"
     """the subcommand that retries a failed action"""
     stop: Stop = field(default_factory=Stop)
     preparatory: bool = False
-    """a download, a backup or a trial: nothing is left half done if it is not restarted"""
+    """the action is non-disruptive and required, such as a backup. Nothing is left half done if it is not restarted"""
     reboots: bool = False
     """the action may reboot the node, so the node may be unreachable for up to its `limit_seconds`"""
     if_lost: Callable[[], Awaitable[str]] | None = None
-    """what to do if the node never recovers from a reboot"""
+    """returns the advice for the case that the node never recovers from a reboot"""
     may_retry: Callable[[str], bool] = lambda _: True
     """may the action start again after this unit has failed? If not, that failure is reported"""
     on_failure: Callable[[str], None] = lambda _: None
@@ -85,34 +91,32 @@ class ActionRunner:
     async def __call__(self, action: Action, attend: Attend | None = None) -> str:
         """Run the action and return its output. Raises StepError unless it exits 0.
 
-        A stop request ends only a trial or a forecast. That raises StoppedError, as does preparatory work that somebody
-        stops on the node.
+        A stop request, such as Ctrl-C, interrupts only a trial or a forecast, and then raises StoppedError. So does
+        a preparatory action that somebody stops on the node.
         """
-        end = self.clock.monotonic() + action.limit_seconds
-        number = self.last.number if self.last else 1
-        if self.last and self.last.state in {"exited", "interrupted"}:
-            failed = self.last.state == "exited" and self.last.exit_code not in {0, ENDED_BY_NODE, ENDED_ON_REQUEST}
-            number += not failed or self.may_retry(f"{unit_stem(self.fence.run, self.id)}-{number}")
-        first, rebooting = number, self.reboots and self.last is not None
-        while number < first + _ATTEMPTS_PER_APPLY:
-            unit = f"{unit_stem(self.fence.run, self.id)}-{number}"
-            end += await self._start(unit, action, end if rebooting else None)
-            rebooting = self.reboots
+        deadline = self.clock.monotonic() + action.limit_seconds
+        first_number = self._first_attempt_number()
+        may_be_rebooting = self.reboots and self.last is not None
+        for number in range(first_number, first_number + _ATTEMPTS_PER_APPLY):
+            unit = self._unit_name(number)
+            seconds_queued = await self._start(unit, action, back_by=deadline if may_be_rebooting else None)
+            deadline += seconds_queued
+            may_be_rebooting = self.reboots
             async with self._obeying_stop(unit, action):
                 if attend is not None:
-                    await attend(partial(self._still_runs, unit, action, end))
-                status = await self._wait(unit, action, end)
+                    await attend(partial(self._still_runs, unit, action, deadline))
+                status = await self._wait(unit, action, deadline)
             if self._was_stopped(status, action):
                 self.stop.ask(f"{action.name} was stopped on {self.machine.name} from outside this command")
                 self.raise_if_stopped()
             if status.state == "exited":
                 self.exited = Attempt(number, status.state, status.exit_code, (action.name, *action.args))
                 return self._output_or_raise(status, action, unit)
+            # The action was interrupted. Unless it is preparatory, it has to be finished even after a stop request.
             if self.preparatory:
                 self.raise_if_stopped()
             cause = "a signal on" if status.state == "stopped" else "a reboot of"
             self.progress("has rebooted" if self.reboots else f"was interrupted by {cause} the node; starting it again")
-            number += 1
         raise StepError(
             f"{self.id}: {action.name} was interrupted {_ATTEMPTS_PER_APPLY} times on {self.machine.name}",
             fix=f"find out why {self.machine.name} reboots, then run {self.command} again",
@@ -127,7 +131,23 @@ class ActionRunner:
         if self.stop.reason:
             raise StoppedError(f"{self.id}: {self.stop.reason}", fix=f"run {self.command} again to continue")
 
+    def _first_attempt_number(self) -> int:
+        """Decide whether to attach to the last attempt, or to start the next one."""
+        last = self.last
+        if last is None:
+            return 1
+        if last.state not in {"exited", "interrupted"}:
+            return last.number  # it may still be running
+        has_failed = last.state == "exited" and last.exit_code not in {0, ENDED_BY_NODE, ENDED_ON_REQUEST}
+        if has_failed and not self.may_retry(self._unit_name(last.number)):
+            return last.number  # attaching to it reports its failure again
+        return last.number + 1
+
+    def _unit_name(self, attempt_number: int) -> str:
+        return f"{unit_stem(self.fence.run, self.id)}-{attempt_number}"
+
     def _obeying_stop(self, unit: str, action: Action) -> AbstractAsyncContextManager[None]:
+        """Forward a stop request to the node during the block, if this action can be stopped safely."""
         if action.name not in STOPPABLE_ACTIONS:
             return nullcontext()
 
@@ -143,15 +163,16 @@ class ActionRunner:
             return self.preparatory
         return status.exit_code == ENDED_ON_REQUEST and action.name in STOPPABLE_ACTIONS
 
-    async def _start(self, unit: str, action: Action, deadline: float | None) -> float:
-        """Start the unit, after any action from outside a run. Returns the seconds that it has waited for those."""
+    async def _start(self, unit: str, action: Action, back_by: float | None) -> float:
+        """Start the unit. If `backups` or `prepare` is busy on the node, wait for it, and return the seconds waited."""
         start = partial(self.nodes.start, self.machine, self.fence, unit, action.name, action.args)
         began, waited = self.clock.monotonic(), 0.0
         while True:
             try:
-                await self._retry_unreachable(start, action, deadline)
+                await self._retry_unreachable(start, action, back_by)
             except NodeBusyError as error:
-                if not error.unit.startswith(f"upgrade-cp-{PREPARE_RUN_ID[:8]}-") or waited >= _BUSY_SECONDS:
+                is_outside_any_run = error.unit.startswith(f"upgrade-cp-{PREPARE_RUN_ID[:8]}-")
+                if not is_outside_any_run or waited >= _BUSY_SECONDS:
                     raise
                 if not waited:
                     self.warn(f"waiting for an action of `backups` or `prepare`: {error.unit}")
@@ -160,20 +181,17 @@ class ActionRunner:
             await self.clock.sleep(_POLL_SECONDS)
             waited = self.clock.monotonic() - began
 
-    async def _still_runs(self, unit: str, action: Action, end: float) -> bool:
-        status = await self._retry_unreachable(
-            partial(self.nodes.wait, self.machine, unit, _POLL_SECONDS), action, None
-        )
-        return status.state == "running" and self.clock.monotonic() < end + self._extension(action, status)
+    async def _still_runs(self, unit: str, action: Action, deadline: float) -> bool:
+        poll = partial(self.nodes.wait, self.machine, unit, _POLL_SECONDS)
+        status = await self._retry_unreachable(poll, action, back_by=None)
+        return status.state == "running" and self.clock.monotonic() < deadline + self._extension(action, status)
 
-    async def _wait(self, unit: str, action: Action, end: float) -> UnitStatus:
+    async def _wait(self, unit: str, action: Action, deadline: float) -> UnitStatus:
+        """Collect the unit's output until it ends. At the deadline, raise StepError but leave the unit running."""
         offset = 0
         while True:
-            status = await self._retry_unreachable(
-                partial(self.nodes.wait, self.machine, unit, _WAIT_SECONDS, offset),
-                action,
-                end if self.reboots else None,
-            )
+            poll = partial(self.nodes.wait, self.machine, unit, _WAIT_SECONDS, offset)
+            status = await self._retry_unreachable(poll, action, back_by=deadline if self.reboots else None)
             offset = status.offset
             self.printed.add(status.output)
             if status.state in {"exited", "interrupted", "stopped"}:
@@ -185,7 +203,7 @@ class ActionRunner:
                     f"{self.command} again",
                 )
             extension = self._extension(action, status)
-            if self.clock.monotonic() >= end + extension:
+            if self.clock.monotonic() >= deadline + extension:
                 raise StepError(
                     f"{self.id}: {action.name} is still running on {self.machine.name} after "
                     f"{action.limit_seconds + extension} s (unit {unit}); it was not stopped. "
@@ -193,20 +211,20 @@ class ActionRunner:
                     fix=f"check `journalctl -u {unit}` on the node; run {self.command} again to attach to it",
                 ).with_output(self.printed.text, self._output_path(unit))
 
-    async def _retry_unreachable(self, call: Callable[[], Awaitable[T]], action: Action, deadline: float | None) -> T:
+    async def _retry_unreachable(self, call: Callable[[], Awaitable[T]], action: Action, back_by: float | None) -> T:
         """Retry a call while the node is unreachable. The action keeps running without a connection.
 
         `back_by` is the deadline for a rebooting node to become reachable again. Raises StepError after it.
         """
-        rebooting = f"{self.machine.name} is rebooting" if deadline is not None else ""
+        rebooting = f"{self.machine.name} is rebooting" if back_by is not None else ""
 
-        def lost(error: NodeUnreachableError) -> None:
+        def report(error: NodeUnreachableError) -> None:
             self.progress(rebooting or f"connection lost, which does not affect {action.name}: {error.message}")
 
-        if deadline is None:
-            return await retry_ssh(self.clock, call, _UNREACHABLE_SECONDS, lost)
+        if back_by is None:
+            return await retry_ssh(self.clock, call, _UNREACHABLE_SECONDS, report)
         try:
-            return await retry_ssh(self.clock, call, deadline - self.clock.monotonic(), lost, expected=rebooting)
+            return await retry_ssh(self.clock, call, back_by - self.clock.monotonic(), report, expected=rebooting)
         except NodeUnreachableError as error:
             if error.final:
                 raise
@@ -268,11 +286,12 @@ def newest_attempt(host: Maybe[HostFacts], stem: str) -> Attempt | None:
         raise StepError(
             f"cannot read which actions have already run on the node: {record.reason}", fix="run apply again"
         )
-    found = [u for u in record.units if u.unit.rpartition("-")[0] == stem]
-    if not found:
-        return None
-    unit = max(found, key=lambda u: int(u.unit.rpartition("-")[2]))
-    return Attempt(int(unit.unit.rpartition("-")[2]), unit.state, unit.exit_code, unit.action)
+    attempts = []
+    for unit in record.units:
+        its_stem, _, number = unit.unit.rpartition("-")
+        if its_stem == stem:
+            attempts.append(Attempt(int(number), unit.state, unit.exit_code, unit.action))
+    return max(attempts, key=lambda attempt: attempt.number, default=None)
 
 
 def unit_stem(run: str, step: StepId) -> str:

@@ -6,7 +6,10 @@
 include one-restart kubelet-sources exchange
 
 check_argument VERSION "$1" "v$version_pattern"
+# $exchange is the directory that tracks the swap of old and new files. It is `open` if an earlier attempt was interrupted.
 [ ! -e "$exchange/open" ] || recover_exchange
+
+# If the staged files are gone or out of date, run prepare-kubelet again with the arguments that it has saved.
 reason=
 if [ "$(cat "$exchange/prepared" 2>/dev/null)" != "$1" ]; then
     reason="an earlier attempt was reverted"

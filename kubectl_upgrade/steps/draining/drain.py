@@ -1,4 +1,8 @@
-"""Steps that take a node out of service and back: cordon, drain and uncordon it."""
+"""The steps `drain-node` and `uncordon-node`, which take a node out of service and return it.
+
+A step's fields are its options in the plan, and the manual is generated from their docstrings. The evictions themselves
+are in `evictions.py`. A cordon is annotated with the run's ID, so that a run never lifts somebody else's.
+"""
 
 from __future__ import annotations
 
@@ -105,35 +109,34 @@ class DrainNode(Step):
         return WaitLimit(self.timeout_seconds, self.cap_seconds)
 
     async def run(self, context: StepContext) -> None:
-        name, evictions = context.node.name, Evictions(context, self._refuse, falls_back=self.failed_surge == "evict")
+        evictions = Evictions(context, self._require_evictable, falls_back=self.failed_surge == "evict")
         try:
-            pdbs = await self._look_ahead(context)
-            resumed = (await read_node(context))["metadata"].get("annotations", {}).get(CORDON_ANNOTATION)
+            pdbs = await self._check_pods(context)
+            is_resumed = _is_cordoned_by_run(await read_node(context), context)
             await cordon(context)
             if self.unfinished_work != "evict":
                 await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.limit())
-            await evictions.begin(resumed=resumed == context.short_run_id, majority=partial(self._is_member, pdbs))
+            await evictions.begin(resumed=is_resumed, majority=partial(self._needs_majority, pdbs))
             await evictions.finish(self.limit())
         except EvictionRefusedError as error:
-            where = await _give_up(context)
-            raise StepError(
-                f"drain of {name}: {error.message}; {where}", f"{error.fix}, then run apply again"
-            ) from error
+            message = await _give_up(context, error.message)
+            raise StepError(message, f"{error.fix}, then run apply again") from error
         except StepError as error:
-            message = f"drain of {name}: {error.message}; {await _give_up(context)}"
+            message = await _give_up(context, error.message)
             if isinstance(error, UnfinishedWorkError) and isinstance(context.node, Worker):
-                # the list of skipped nodes shows only messages
+                # The fix is part of the message, because the list of skipped nodes shows only messages.
                 raise NodeSkippedError(f"{message}; {error.fix}", fix=error.fix) from error
-            kind = NodeSkippedError if self.on_timeout == "skip-node" else StepError
-            raise kind(message, fix=error.fix) from error
+            if self.on_timeout == "skip-node":
+                raise NodeSkippedError(message, fix=error.fix) from error
+            raise StepError(message, fix=error.fix) from error
 
-    async def _look_ahead(self, context: StepContext) -> Mapping[str, Sequence[PdbMatcher]]:
+    async def _check_pods(self, context: StepContext) -> Mapping[str, Sequence[PdbMatcher]]:
         """Print what will delay the drain, and return the PodDisruptionBudgets by namespace. Raises
         EvictionRefusedError, before anything is evicted, if the plan forbids an eviction.
         """
-        found = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
-        pods = [pod for pod in found if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
-        self._refuse([pod for pod in pods if not self._may_finish_first(pod)])
+        on_node = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
+        pods = [pod for pod in on_node if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+        self._require_evictable([pod for pod in pods if not self._may_finish_first(pod)])
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
         matchers = await context.replicas.health.pdbs.fresh()
         for line in expected_delays(evicted, matchers, self.cap_seconds):
@@ -141,29 +144,36 @@ class DrainNode(Step):
         return by_namespace(matchers)
 
     def _may_finish_first(self, pod: Json) -> bool:
+        """Whether the drain waits for this pod to complete, so that it may never have to be evicted."""
         return self.unfinished_work != "evict" and moving_pod(pod, ()).finishes
 
     def _may_lose(self, pod: MovingPod) -> bool:
+        """Whether the plan allows evicting this pod if it has not finished its work in time."""
         return self.unfinished_work == "wait-then-evict" or (not pod.managed and self.unmanaged_pods == "delete")
 
-    def _is_member(self, pdbs: Mapping[str, Sequence[PdbMatcher]], pod: Json) -> bool:
-        return self.keep_majority and may_need_majority(moving_pod(pod, pdbs.get(pod["metadata"]["namespace"], ())))
+    def _needs_majority(self, pdbs: Mapping[str, Sequence[PdbMatcher]], pod: Json) -> bool:
+        """Whether the drain must keep a majority of this pod's workload Ready."""
+        pdbs_of_namespace = pdbs.get(pod["metadata"]["namespace"], ())
+        return self.keep_majority and may_need_majority(moving_pod(pod, pdbs_of_namespace))
 
-    def _refuse(self, pods: Sequence[Json]) -> None:
-        unmanaged = (pod for pod in pods if controller(pod) is None and not self._may_finish_first(pod))
-        alone = [pod_name(pod) for pod in unmanaged] if self.unmanaged_pods == "stop" else []
-        if alone:
-            raise EvictionRefusedError(
-                f"no controller would recreate {some_of(alone)}",
-                fix="move them or give them a controller; to lose them, delete them, or abort and make a new plan with "
-                "`unmanagedPods: delete`",
-            )
-        keeping = [pod_name(pod) for pod in pods if keeps_empty_dir(pod)] if self.empty_dir == "stop" else []
-        if keeping:
-            raise EvictionRefusedError(
-                f"{some_of(keeping)} would lose the data in emptyDir volumes",
-                fix="move them, or abort and make a new plan with `emptyDir: delete`",
-            )
+    def _require_evictable(self, pods: Sequence[Json]) -> None:
+        """Raise EvictionRefusedError if the plan forbids evicting any of these pods."""
+        if self.unmanaged_pods == "stop":
+            without_controller = [pod for pod in pods if controller(pod) is None]
+            names = [pod_name(pod) for pod in without_controller if not self._may_finish_first(pod)]
+            if names:
+                raise EvictionRefusedError(
+                    f"no controller would recreate {some_of(names)}",
+                    fix="move them or give them a controller; to lose them, delete them, or abort and make a new plan "
+                    "with `unmanagedPods: delete`",
+                )
+        if self.empty_dir == "stop":
+            names = [pod_name(pod) for pod in pods if keeps_empty_dir(pod)]
+            if names:
+                raise EvictionRefusedError(
+                    f"{some_of(names)} would lose the data in emptyDir volumes",
+                    fix="move them, or abort and make a new plan with `emptyDir: delete`",
+                )
 
 
 @step("uncordon", work="housekeeping", seconds=1, restarts=(), software="none", requires=None, changes={"cordoned"})
@@ -174,8 +184,7 @@ class UncordonNode(Step):
         yield api("patch", "nodes", NODE, "uncordons it")
 
     async def done(self, context: StepContext) -> bool:
-        node = await read_node(context)
-        return bool(node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) != context.short_run_id)
+        return not _is_cordoned_by_run(await read_node(context), context)
 
     async def run(self, context: StepContext) -> None:
         await uncordon(context)
@@ -195,17 +204,23 @@ async def cordon(context: StepContext) -> None:
 async def uncordon(context: StepContext) -> bool:
     """Uncordon the node if this run cordoned it. Returns whether it did."""
 
-    def lift(node: Json) -> Json | None:
-        if node["metadata"].get("annotations", {}).get(CORDON_ANNOTATION) != context.short_run_id:
+    def uncordon_patch(node: Json) -> Json | None:
+        if not _is_cordoned_by_run(node, context):
             return None
         return {"metadata": {"annotations": {CORDON_ANNOTATION: None}}, "spec": {"unschedulable": None}}
 
-    return await change_node(context, lift)
+    return await change_node(context, uncordon_patch)
 
 
-async def _give_up(context: StepContext) -> str:
-    """Uncordon the node if this run cordoned it. Returns the state in which the node is left."""
+def _is_cordoned_by_run(node: Json, context: StepContext) -> bool:
+    annotations = node["metadata"].get("annotations", {})
+    return bool(annotations.get(CORDON_ANNOTATION) == context.short_run_id)
+
+
+async def _give_up(context: StepContext, cause: str) -> str:
+    """End a failed drain: cancel its rolling restarts and lift its cordon. Returns the message for its error."""
     context.replicas.give_up(context.node.name)
     await cancel_restarts(context)
-    lifted = await uncordon(context)
-    return f"{'the node was uncordoned' if lifted else 'this run did not cordon it'}; its kubelet is still running"
+    was_uncordoned = await uncordon(context)
+    cordon_state = "the node was uncordoned" if was_uncordoned else "this run did not cordon it"
+    return f"drain of {context.node.name}: {cause}; {cordon_state}; its kubelet is still running"

@@ -1,4 +1,11 @@
-"""Evicts a node's pods, round by round, and reports what delays the drain."""
+"""Evicts the pods of a cordoned node, and reports what delays the drain.
+
+The drain works in *rounds*. Each one lists the node's pods and tries to evict them. A pod may stay for three reasons:
+
+- The API *refuses* its eviction, usually for a PodDisruptionBudget. It is retried after a pause.
+- We *hold* it, for example as the last Ready replica. A *firm* hold outlasts the timeout; any other ends with it.
+- It is *evicted last*, because it cannot run elsewhere and its workload would be down until the uncordon.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +33,13 @@ from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import Json
 
 _FORBIDDEN = 403
-_SHOWN = 5
+_MAX_REASONS_SHOWN = 5
 # seconds before an eviction that was refused is tried again; the pause grows each time (kubectl drain: always 5 s)
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 15.0
 # Most refusals end within seconds, when a replacement becomes Ready. Doubling the pause would idle for as long again.
 _PAUSE_GROWTH = 1.3
 # seconds that the API gives a pod that sets no grace period
-_GRACE = 30
+_DEFAULT_GRACE = 30
 # seconds; a pod with a longer grace period is named once
 _LONG_GRACE = 60
 # seconds past its grace period when a pod counts as stuck: clocks differ, and the kubelet has to clean up
@@ -55,14 +62,14 @@ class Evictions:
     """evict the only pod of a Deployment if its rolling restart fails"""
     _refusals: Refusals = field(init=False)
     _surge: Surge = field(init=False)
-    _last: EvictedLast = field(init=False)
+    _evicted_last: EvictedLast = field(init=False)
     _limit_seconds: int = 0
     _on_node: SharedList[list[Json]] = field(init=False)
-    _next: dict[str, float] = field(default_factory=dict)
+    _retry_at: dict[str, float] = field(default_factory=dict)
     """pod's uid → when its eviction may be tried again"""
     _pauses: dict[str, float] = field(default_factory=dict)
-    _holding: dict[str, str] = field(default_factory=dict)
-    """pod's uid → why its last eviction was refused"""
+    _wait_reasons: dict[str, str] = field(default_factory=dict)
+    """pod's uid → why it is held, or why its last eviction was refused"""
     _reported: set[str] = field(default_factory=set)
     _to_evict: frozenset[str] | None = None
     """uids of the pods that were on the node at the cordon"""
@@ -70,39 +77,38 @@ class Evictions:
     """pod's uid → why the last round did not try to evict it"""
     _overdue: set[str] = field(default_factory=set)
     """uids of the pods whose hold has ended with the first timeout"""
-    _left: Sequence[Json] = ()
+    _awaited_pods: Sequence[Json] = ()
     """the pods that the drain is waiting for"""
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self._refusals = Refusals(self.context)
         self._surge = Surge(self.context, falls_back=self.falls_back)
-        self._last = EvictedLast(self.context, self._would_be_evicted)
+        self._evicted_last = EvictedLast(self.context, self._would_be_evicted)
         # before v1.31, the API server reads all pods of the cluster from etcd for this list
         read = partial(self.context.cluster.list, "/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
         self._on_node = SharedList(self.context.clock, read, every_seconds=0)
 
     async def remaining(self) -> list[Json]:
-        """The pods that still have to leave. The first call records them, because a replacement that tolerates the
-        cordon would come back after every eviction.
-        """
+        """List the pods that still have to leave the node."""
         pods = [pod for pod in await self._on_node.fresh() if must_move(pod)]
         await self.context.replicas.health.note_drain(self.context.node.name, pods)
+        # Only the pods of the first call count: a replacement that tolerates the cordon would return every time.
         if self._to_evict is None:
-            self._to_evict = frozenset(pod["metadata"]["uid"] for pod in pods)
-        left = [pod for pod in pods if pod["metadata"]["uid"] in self._to_evict]
-        if not left:
+            self._to_evict = frozenset(_uid(pod) for pod in pods)
+        remaining = [pod for pod in pods if _uid(pod) in self._to_evict]
+        if not remaining:
             for pod in pods:
                 self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
-        self._left = [pod for pod in left if pod["metadata"]["uid"] not in self._last.waiting]
-        return left
+        self._awaited_pods = [pod for pod in remaining if _uid(pod) not in self._evicted_last.waiting]
+        return remaining
 
     async def begin(self, *, resumed: bool = False, majority: Callable[[Json], bool] = lambda _: False) -> None:
-        """Claim the replicas that may be evicted at once. `majority`: whether a pod's workload has to keep one."""
-        staying = [pod for pod in await self.remaining() if not pod["metadata"].get("deletionTimestamp")]
-        evicted = [pod for pod in staying if not surged_deployment(self.context, pod)]
-        members = {pod["metadata"]["uid"] for pod in evicted if majority(pod)}
-        await self.context.replicas.begin(self.context.node.name, evicted, resumed=resumed, members=members)
+        """Reserve the replicas that may be evicted at once. `majority` says whether a pod's workload has a quorum."""
+        running = [pod for pod in await self.remaining() if not _is_terminating(pod)]
+        to_evict = [pod for pod in running if not surged_deployment(self.context, pod)]
+        members = {_uid(pod) for pod in to_evict if majority(pod)}
+        await self.context.replicas.begin(self.context.node.name, to_evict, resumed=resumed, members=members)
 
     async def finish(self, limit: WaitLimit) -> None:
         """Evict the pods, and wait until they are gone. Raises StepError on timeout.
@@ -111,92 +117,101 @@ class Evictions:
         """
         self._limit_seconds = limit.seconds
         await self._wait(limit)
-        if self._last.waiting:
-            self._last.release()
+        if self._evicted_last.waiting:
+            self._evicted_last.release()
             await self._wait(limit)
 
     async def _wait(self, limit: WaitLimit) -> None:
-        """Holds that are not firm end at the timeout, and their pods then get the same time again."""
+        """Run rounds until the awaited pods are gone, or raise StepError on timeout."""
         name = self.context.node.name
         while True:
             try:
-                return await wait_for(self, f"{name} drained", replace(limit))
+                return await wait_for(self, f"{name} drained", replace(limit))  # a copy, so its time starts again
             except StepError as error:
-                firm = [hold for hold in self._holds.values() if hold.firm]
-                if firm or not self._holds or self._overdue:
-                    fix = firm[0].fix if firm else _UNBLOCK + self._last.advice()
+                firm_holds = [hold for hold in self._holds.values() if hold.firm]
+                can_end_holds = self._holds and not firm_holds and not self._overdue
+                if not can_end_holds:
+                    fix = firm_holds[0].fix if firm_holds else _UNBLOCK + self._evicted_last.advice()
                     raise StepError(error.message, fix).with_awaited(self._awaited()) from error
+            # The first timeout ends the holds, and their pods get the same time again to leave.
             self._overdue = set(self._holds)
 
     def _awaited(self) -> Awaited:
-        """The replacements that the remaining pods wait for, and the pods that do not terminate."""
+        """Collect the pods that explain a timeout: those that do not terminate, and replacements that do not start."""
         pods = self.context.replicas.awaited(self.context.node.name)
-        for pod in self._left:
-            if pod["metadata"].get("deletionTimestamp"):
+        for pod in self._awaited_pods:
+            if _is_terminating(pod):
                 pods.append(AwaitedPod.of(pod))
             else:
-                pods += (*self._surge.awaited.get(pod["metadata"]["uid"], ()), *self._refusals.awaited(pod))
+                pods += self._surge.awaited.get(_uid(pod), ())
+                pods += self._refusals.awaited(pod)
         return Awaited(pods=pods)
 
     def missing(self) -> int:
-        """Each pod has to be evicted, and then to terminate."""
-        return sum(1 if pod["metadata"].get("deletionTimestamp") else 2 for pod in self._left)
+        """Count the work that is left, to measure progress. Each pod has to be evicted, and then to terminate."""
+        return sum(1 if _is_terminating(pod) else 2 for pod in self._awaited_pods)
 
     def is_behind_own_node(self) -> bool:
-        """A pod that may not be evicted yet can depend on a replica that only runs on another drained node."""
-        return self.missing() > len(self._left) and self.context.follows_other_node()
+        """Whether an eviction may be waiting for a replica that can only run on another node that this run drained."""
+        has_unevicted_pods = not all(map(_is_terminating, self._awaited_pods))
+        return has_unevicted_pods and self.context.follows_other_node()
 
     async def declared_seconds(self) -> int:
-        """An evicted pod has its grace period. Any other waits for a replica, which has the same probes, to start."""
+        """How long the slowest pod may take to leave, according to its own spec."""
         limits = [0]
-        for pod in self._left:
-            workload, metadata = identity(pod)[0], pod["metadata"]
-            if metadata.get("deletionTimestamp"):
+        for pod in self._awaited_pods:
+            workload = identity(pod)[0]
+            if _is_terminating(pod):
                 limits.append(stop_seconds(pod))
                 continue
+            # This pod waits for another replica to start, which has the same probes.
             if workload not in self._start_seconds:
                 health = self.context.replicas.health
-                self._start_seconds[workload] = await health.start_seconds(workload, metadata["name"])
+                self._start_seconds[workload] = await health.start_seconds(workload, pod["metadata"]["name"])
             limits.append(self._start_seconds[workload])
         return max(limits)
 
     async def round(self) -> str | None:
-        """Evict the pods whose turn it is. Return which pods are left and why; None if there are none, or if it is the
-        turn of those that are evicted last.
-        """
+        """Evict the pods whose turn it is. Returns which pods are left and why, or None if this wait is over."""
         pods = await self.remaining()
         if not pods:
-            self._last.waiting.clear()
+            self._evicted_last.waiting.clear()
             return None
-        staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
-        self.refuse(staying)
-        holds = await self._surge.held(staying, self._overdue)
-        others = [pod for pod in staying if pod["metadata"]["uid"] not in holds]
-        holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
-        self._holds = holds
-        await self._last.choose(staying)
-        for pod in staying:
-            uid = pod["metadata"]["uid"]
-            if uid in holds:
-                self._holding[uid] = holds[uid].reason
-                self._report(f"waiting for {pod_name(pod)}: {holds[uid].reason}", once=uid)
-            elif uid in self._last.waiting:
-                self._holding.pop(uid, None)
-            elif self.context.clock.monotonic() >= self._next.get(uid, 0.0):
+        running = [pod for pod in pods if not _is_terminating(pod)]
+        self.refuse(running)
+        self._holds = await self._find_holds(running)
+        await self._evicted_last.choose(running)
+        for pod in running:
+            uid = _uid(pod)
+            if uid in self._holds:
+                self._wait_reasons[uid] = self._holds[uid].reason
+                self._report(f"waiting for {pod_name(pod)}: {self._wait_reasons[uid]}", once=uid)
+            elif uid in self._evicted_last.waiting:
+                self._wait_reasons.pop(uid, None)
+            elif self.context.clock.monotonic() >= self._retry_at.get(uid, 0.0):
                 await self._try_to_evict(pod)
-        held = [pod for pod in staying if pod["metadata"]["uid"] in self._holding]
-        refused = [pod for pod in held if pod["metadata"]["uid"] not in holds]
-        if await self._last.is_their_turn(pods, self._refusals.held_by_operators(refused), self._limit_seconds):
-            return None
-        lines = self._describe_held(held)
-        lines += await self._describe_terminating([pod for pod in pods if pod["metadata"].get("deletionTimestamp")])
-        if self._last.waiting:
-            lines.append(self._last.describe())
-        left = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
-        return f"{left} left ({'; '.join(lines[:_SHOWN]) or 'evicted just now'})"
+
+        blocked = [pod for pod in running if _uid(pod) in self._wait_reasons]
+        refused = [pod for pod in blocked if _uid(pod) not in self._holds]
+        held_by_operators = self._refusals.held_by_operators(refused)
+        if await self._evicted_last.is_their_turn(pods, held_by_operators, self._limit_seconds):
+            return None  # `finish` continues with the pods that are evicted last
+        reasons = self._describe_blocked(blocked)
+        reasons += await self._describe_terminating([pod for pod in pods if _is_terminating(pod)])
+        if self._evicted_last.waiting:
+            reasons.append(self._evicted_last.describe())
+        count = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
+        return f"{count} left ({'; '.join(reasons[:_MAX_REASONS_SHOWN]) or 'evicted just now'})"
+
+    async def _find_holds(self, pods: Sequence[Json]) -> dict[str, Hold]:
+        """Hold the pods that a rolling restart is replacing, and those that their workload cannot spare yet."""
+        holds = await self._surge.held(pods, self._overdue)
+        others = [pod for pod in pods if _uid(pod) not in holds]
+        holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
+        return holds
 
     async def _try_to_evict(self, pod: Json) -> None:
-        uid = pod["metadata"]["uid"]
+        uid = _uid(pod)
         try:
             await self.context.cluster.create(*_eviction(pod))
         except NotFoundError:
@@ -204,16 +219,17 @@ class Evictions:
         except ApiError as error:
             # The API refuses evictions in a namespace that is being deleted. Its pods terminate anyway: wait, as
             # kubectl drain does.
-            ending = "is being terminated" in error.message
-            if error.status == _FORBIDDEN and not error.starting and not ending:
+            is_namespace_deleted = "is being terminated" in error.message
+            if error.status == _FORBIDDEN and not error.starting and not is_namespace_deleted:
                 raise EvictionRefusedError(error.message, error.fix) from error
-            self._pauses[uid] = min(_PAUSE_GROWTH * self._pauses.get(uid, _FIRST_PAUSE / _PAUSE_GROWTH), _LONGEST_PAUSE)
-            self._next[uid] = self.context.clock.monotonic() + max(self._pauses[uid], error.retry_after)
-            self._holding[uid] = await self._refusals.why(pod, error)
-            self._report(f"waiting for {pod_name(pod)}: {self._holding[uid]}", once=self._holding[uid])
+            pause = _PAUSE_GROWTH * self._pauses[uid] if uid in self._pauses else _FIRST_PAUSE
+            self._pauses[uid] = min(pause, _LONGEST_PAUSE)
+            self._retry_at[uid] = self.context.clock.monotonic() + max(self._pauses[uid], error.retry_after)
+            self._wait_reasons[uid] = await self._refusals.why(pod, error)
+            self._report(f"waiting for {pod_name(pod)}: {self._wait_reasons[uid]}", once=self._wait_reasons[uid])
         else:
-            self._holding.pop(uid, None)
-            grace = pod["spec"].get("terminationGracePeriodSeconds", _GRACE)
+            self._wait_reasons.pop(uid, None)
+            grace = pod["spec"].get("terminationGracePeriodSeconds", _DEFAULT_GRACE)
             if grace > _LONG_GRACE:
                 self._report(f"{pod_name(pod)} may take {grace} s to terminate (its grace period)")
 
@@ -232,41 +248,48 @@ class Evictions:
             self._reported.add(once or line)
             self.context.notify(line)
 
-    def _describe_held(self, pods: Sequence[Json]) -> list[str]:
-        """Group the pods by the reason for which their eviction was refused."""
+    def _describe_blocked(self, pods: Sequence[Json]) -> list[str]:
+        """Describe the pods that are held or refused, with one line for each reason."""
         by_reason: dict[str, list[str]] = {}
         for pod in pods:
-            by_reason.setdefault(self._holding[pod["metadata"]["uid"]], []).append(pod_name(pod))
+            by_reason.setdefault(self._wait_reasons[_uid(pod)], []).append(pod_name(pod))
         return [f"{some_of(names)}: {reason}" for reason, names in by_reason.items()]
 
     async def _describe_terminating(self, pods: Sequence[Json]) -> list[str]:
-        """Describe each terminating pod. A late one waits for a finalizer, or for a kubelet that is down."""
-        late = {pod["metadata"]["uid"]: seconds for pod in pods if (seconds := self._late(pod)) > _STUCK_SECONDS}
-        silent = bool(late) and not _is_ready(await read_node(self.context))
+        """Describe each terminating pod, stuck ones first. Those wait for a finalizer or for a kubelet that is down."""
+        overdue = {_uid(pod): self._seconds_overdue(pod) for pod in pods}
+        stuck = {uid: seconds for uid, seconds in overdue.items() if seconds > _STUCK_SECONDS}
+        is_kubelet_down = bool(stuck) and not _is_ready(await read_node(self.context))
         lines = []
-        for pod in sorted(pods, key=lambda pod: -late.get(pod["metadata"]["uid"], 0)):
-            uid = pod["metadata"]["uid"]
-            if uid not in late:
+        for pod in sorted(pods, key=lambda pod: -stuck.get(_uid(pod), 0)):
+            if _uid(pod) not in stuck:
                 lines.append(f"{pod_name(pod)} is terminating")
                 continue
-            seconds = late[uid]
             finalizers = pod["metadata"].get("finalizers") or []
             causes = [f"finalizers {', '.join(finalizers)}"] if finalizers else []
-            if silent:
+            if is_kubelet_down:
                 causes.append(f"the kubelet of {self.context.node.name} does not answer")
             why = f": {'; '.join(causes)}" if causes else ""
             self._report(f"{pod_name(pod)} is stuck terminating{why}")
-            lines.append(f"{pod_name(pod)} should have terminated {seconds:.0f} s ago{why}")
+            lines.append(f"{pod_name(pod)} should have terminated {stuck[_uid(pod)]:.0f} s ago{why}")
         return lines
 
-    def _late(self, pod: Json) -> float:
+    def _seconds_overdue(self, pod: Json) -> float:
         """Seconds past the end of the pod's grace period, which is its deletionTimestamp."""
         end = datetime.fromisoformat(pod["metadata"]["deletionTimestamp"])
         return (self.context.clock.now() - end).total_seconds()
 
 
+def _uid(pod: Json) -> str:
+    return str(pod["metadata"]["uid"])
+
+
+def _is_terminating(pod: Json) -> bool:
+    return bool(pod["metadata"].get("deletionTimestamp"))
+
+
 def _eviction(pod: Json) -> tuple[str, Json]:
-    """The path and the body of the request."""
+    """Return the path and the body of the request that evicts the pod."""
     metadata = pod["metadata"]
     return f"/api/v1/namespaces/{metadata['namespace']}/pods/{metadata['name']}/eviction", {
         "apiVersion": "policy/v1",
@@ -279,4 +302,4 @@ def _eviction(pod: Json) -> tuple[str, Json]:
 
 def _is_ready(node: Json) -> bool:
     conditions = node.get("status", {}).get("conditions") or []
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
+    return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)

@@ -1,6 +1,9 @@
 # Replace a node's static pods, their files and its kubelet in one restart, or not at all. A worker has only the kubelet.
 #
-# The functions below share these variables:
+# An exchange (exchange.sh) swaps a set of files atomically. The new files are first staged beside the old ones. The exchange is then
+# open until the new components are ready; while it is, the old files can be restored. Start reading at _restart_with_new_files.
+#
+# A function that fails explains itself in `why`. The functions below also share these variables:
 #   restarting      the components that are stopped and started
 #   recreated       `all` if the kubelet changes its minor version, which recreates every static pod; otherwise those components
 #   stopped_at      when the kubelet was stopped, in seconds since the boot
@@ -19,7 +22,7 @@ recover_exchange() {
     local restarting recreated stopped_at why
     adopt_suspension
     if [ ! -e "$exchange/open" ]; then
-        # It changed nothing, or the kubelet has restored the old files.
+        # The attempt changed nothing, or the kubelet's unit has restored the old files.
         remove_exchange "$exchange"
         return
     fi
@@ -46,6 +49,7 @@ replace_files() {
 # replace_staged_files [VERSION]: the same, with the files that prepare_exchange has staged.
 replace_staged_files() {
     local running
+    # Restart if any file changes, or if the kubelet of VERSION is on the disk but another one is still running.
     if [ -s "$exchange/files" ] || { [ -n "${1-}" ] && running=$(running_kubelet) && [ "$running" != "Kubernetes $1" ]; }; then
         _restart_with_new_files
     else
@@ -57,7 +61,8 @@ replace_staged_files() {
     restart_stale_pods
 }
 
-# For the functions that it calls, `pod_logs` is the directory of pod logs.
+# Check that a restart is safe, stop the kubelet and the components, swap the files, and start them again. Revert if they do not
+# become ready. `pod_logs`, the directory of pod logs, is set for the functions that this one calls.
 _restart_with_new_files() {
     local restarting recreated stopped_at old_etcd_minor old_version unidentified why pod_logs
     pod_logs=$(find_pod_logs)
@@ -70,6 +75,7 @@ _restart_with_new_files() {
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     has_sandbox_image || _abandon "$why" "$fix_sandbox_image"
     _protect_etcd_data
+    # Remember the state that the restart has to preserve.
     record_mounted_credentials
     # shellcheck disable=SC2086 # a list of words
     note_leaders $restarting
@@ -86,7 +92,7 @@ _restart_with_new_files() {
         *kube-apiserver*) move_virtual_ip ;;
     esac
     rm -f "$UPGRADE_CP_KEEP/manifests"
-    open_exchange
+    open_exchange # from here on, the node is disrupted
     _stop_kubelet_and_components
     case $restarting in *etcd*) quorum_holds || _cancel_for_quorum ;; esac
     why="cannot move the new files into place"
@@ -124,12 +130,13 @@ _components_to_restart() {
     done
 }
 
-# _pods_to_recreate FUNCTION: print the value of `recreated`.
+# _pods_to_recreate FUNCTION: print `all` if the kubelet changes its minor version, and otherwise the restarting components.
 _pods_to_recreate() {
     if _kubelet_minor_changes "$1"; then echo all; else echo "$restarting"; fi
 }
 
-# _kubelet_minor_changes FUNCTION: staged_path or saved_path, which says where the exchange keeps the next kubelet.
+# _kubelet_minor_changes FUNCTION: does the next kubelet have another minor version than the running one? The argument finds
+# the next kubelet's binary: staged_path for an upgrade, or saved_path for a revert.
 _kubelet_minor_changes() {
     local kubelet running next
     kubelet=$(exchanged_paths | grep '/kubelet$') && kubelet=$("$1" "$kubelet")
@@ -139,12 +146,13 @@ _kubelet_minor_changes() {
     [ "$next" != "${running%.*}" ]
 }
 
-# _manifest_changes COMPONENT: the exchange lists paths with their symbolic links resolved.
+# _manifest_changes COMPONENT: does the exchange replace this manifest? It lists paths with their symbolic links resolved.
 _manifest_changes() {
     exchanged_paths | grep -Fxq -e "$manifests/$1.yaml" -e "$(readlink -m "$manifests/$1.yaml")"
 }
 
-# Print five times the seconds that the trial needed with this data, but at least a minute.
+# Print how many seconds the components get to become ready: five times what they needed in the trial, which has started them on a
+# copy of etcd's data, but at least 60. Without a trial, they get 300.
 _ready_timeout() {
     local needed
     needed=$(sed -n 's/^seconds //p' "$UPGRADE_CP_KEEP"/tried-* 2>/dev/null | sort -n | tail -n 1)
@@ -158,7 +166,7 @@ _protect_etcd_data() {
     old_etcd_minor=$(manifest_tag etcd | cut -d . -f 1,2)
     path=$(readlink -m "$manifests/etcd.yaml")
     if [ ! -e "$(staged_path "$path")" ] || [ "$(manifest_image etcd "$(staged_path "$path")")" = "$(manifest_image etcd)" ]; then
-        return 0
+        return 0 # etcd keeps its image
     fi
     new_minor=$(manifest_tag etcd "$(staged_path "$path")" | cut -d . -f 1,2)
     [ "${new_minor:-unknown}" != "$old_etcd_minor" ] || return 0
@@ -170,7 +178,7 @@ _protect_etcd_data() {
     keep_after_power_cut "$path" || _abandon "cannot write $exchange/files" "$fix_disk_space"
 }
 
-# _storage_version_is MINOR STATUS: etcd before 3.6 reports no storage version, and never changes it.
+# _storage_version_is MINOR STATUS: succeed unless etcd's STATUS reports another storage version. Before 3.6, it reports none.
 _storage_version_is() {
     ! printf '%s' "$2" | grep -Eo '"storageVersion":"[0-9]+\.[0-9]+' | grep -Fqv "\"$1"
 }
@@ -185,7 +193,7 @@ _stop_kubelet_and_components() {
     note_exit_of_leaders
 }
 
-# _stop_etcd_and_start_after COMMAND…: run it while the kubelet and all restarting components are stopped.
+# _stop_etcd_and_start_after COMMAND…: stop what still runs, run the command, and start the kubelet. Returns the command's exit code.
 _stop_etcd_and_start_after() {
     local code
     case $restarting in *etcd*) stop_component etcd 8 ;; esac
@@ -225,10 +233,11 @@ _fail_if_quorum_lost() {
     [ -z "$missing" ] || fail "etcd has no quorum: no answer from $missing" "bring these members back, then apply again"
 }
 
-# _restart_with_old_files keep-new-etcd|restore-etcd: this is recovery, so the quorum guard does not apply.
+# _restart_with_old_files keep-new-etcd|restore-etcd: undo the exchange and restart. A recovery does not check etcd's quorum first.
 _restart_with_old_files() {
     case $restarting in *kube-apiserver*) move_virtual_ip ;; esac
     _stop_kubelet_and_components
+    # With the argument `stays`, undo_exchange also restores the files that are marked to stay, which is etcd's manifest.
     if [ "$1" = keep-new-etcd ]; then set --; else set -- stays; fi
     _stop_etcd_and_start_after undo_exchange "$exchange" "$@"
 }
@@ -253,7 +262,7 @@ _revert() {
     since=$stopped_at
     info "$1"
     info "reverting this node to $2"
-    # The old etcd is tried unless the new one runs and may have converted the data.
+    # Restore the old etcd, unless the new one is running and may already have converted the data.
     etcd=restore-etcd
     if find_member && ! { status=$(etcdctl 5 endpoint status -w json) && _storage_version_is "$old_etcd_minor" "$status"; }; then
         etcd=keep-new-etcd
