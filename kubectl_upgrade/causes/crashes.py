@@ -35,8 +35,8 @@ class Crash:
 
 async def find_crash(cluster: Cluster, pod: AwaitedPod) -> Crash | None:
     """The pod's first container that has crashed. Our RBAC role may list pods, but not get them."""
-    found = await cluster.list(f"/api/v1/namespaces/{pod.namespace}/pods", fields=f"metadata.name={pod.name}")
-    return crash_of(found[0]) if found else None
+    pods = await cluster.list(f"/api/v1/namespaces/{pod.namespace}/pods", fields=f"metadata.name={pod.name}")
+    return crash_of(pods[0]) if pods else None
 
 
 def crash_of(pod: Json) -> Crash | None:

@@ -61,12 +61,12 @@ def manifest_of(link: Link) -> str:
 
 def explain(evidence: Evidence) -> Explanation:
     """The first known cause that fits, or else general advice for the link."""
-    found = next(filter(None, (known(evidence) for known in _KNOWN)), None) or Explanation("", _general_fix(evidence))
+    cause = next(filter(None, (known(evidence) for known in _KNOWN)), None) or Explanation("", _general_fix(evidence))
     if not evidence.health.no_etcd_data:
-        return found
+        return cause
     fix = "etcd has no data on this node and would form an empty cluster, so run `systemctl stop kubelet` first"
-    then = found.fix if evidence.failure.link == "runtime" else "fix any error without starting the kubelet"
-    return found._replace(fix=f"{fix}. Then {then}, and plan a repair: {PLAN_REPAIR}")
+    then = cause.fix if evidence.failure.link == "runtime" else "fix any error without starting the kubelet"
+    return cause._replace(fix=f"{fix}. Then {then}, and plan a repair: {PLAN_REPAIR}")
 
 
 def _stopped_unit(evidence: Evidence) -> Explanation | None:
@@ -122,13 +122,13 @@ def _swap(evidence: Evidence) -> Explanation | None:
 
 def _rejected_flag(evidence: Evidence) -> Explanation | None:
     unknown = _UNKNOWN_FLAG.search(evidence.error)
-    link, found = evidence.failure.link, unknown or _INVALID_FLAG.search(evidence.error)
-    if not found or link not in {"kubelet", *STATIC_PODS}:
+    link, flag = evidence.failure.link, unknown or _INVALID_FLAG.search(evidence.error)
+    if not flag or link not in {"kubelet", *STATIC_PODS}:
         return None
-    edit = f"remove --{found[1]} from" if unknown else f"correct the value of --{found[1]} in"
+    edit = f"remove --{flag[1]} from" if unknown else f"correct the value of --{flag[1]} in"
     if link != "kubelet":
         return Explanation("", f"{edit} {manifest_of(link)}, and do the same in the ConfigMap kubeadm-config")
-    file = evidence.health.kubelet_flags.get(found[1], "")
+    file = evidence.health.kubelet_flags.get(flag[1], "")
     file = file if re.fullmatch(r"/[\w./@-]+", file) else "the kubelet's unit"
     return Explanation("", f"{edit} {file}, then run `systemctl daemon-reload` and `systemctl restart kubelet`")
 
@@ -143,11 +143,11 @@ def _addresses(texts: Iterable[str]) -> Iterator[IPv4Address | IPv6Address]:
 
 def _changed_address(evidence: Evidence) -> Explanation | None:
     failure, present = evidence.failure, [*_addresses(evidence.health.addresses)]
-    lost = next((one for one in _addresses(failure.needs_addresses) if one not in present), None)
+    lost = next((address for address in _addresses(failure.needs_addresses) if address not in present), None)
     # an API server does not bind to the address that it advertises, which may be translated by NAT
     if not lost or not present or (failure.link != "etcd" and not re.match(r"curl: \((7|28)\)", failure.detail)):
         return None
-    present.sort(key=lambda one: int(one) ^ int(lost))
+    present.sort(key=lambda address: int(address) ^ int(lost))
     device = evidence.health.addresses.get(str(present[0]), "")
     device = device if re.fullmatch(r"\w[\w.-]*", device) else "INTERFACE"
     # an API server that keeps running can take minutes to reconnect to etcd

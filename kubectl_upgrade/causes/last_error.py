@@ -47,9 +47,9 @@ def last_error(log: Sequence[LogLine]) -> LogLine | None:
 def own_remedy(log: Sequence[LogLine], error: LogLine) -> str:
     """What the component has asked for in another line about the same error, before its callers wrapped that error."""
     for line in log:
-        found = _STRUCTURED.match(_HEADER.sub("", line.text))
-        if found and found[2] and found[2] in error.text and found[1] not in error.text and _REMEDY.search(found[1]):
-            return summarize_log_line(found[1])
+        match = _STRUCTURED.match(_HEADER.sub("", line.text))
+        if match and match[2] and match[2] in error.text and match[1] not in error.text and _REMEDY.search(match[1]):
+            return summarize_log_line(match[1])
     return ""
 
 

@@ -41,8 +41,8 @@ def _time(event: Json) -> str:
 async def selected_pods(cluster: Cluster, selector: PodSelector) -> list[AwaitedPod]:
     """The selected pods that are not Ready."""
     path = f"/api/v1/namespaces/{selector.namespace}/pods"
-    found = await cluster.list_mapped(path, _unless_ready, labels=selector.labels, fields=UNFINISHED)
-    return sorted(found)
+    pods = await cluster.list_mapped(path, _unless_ready, labels=selector.labels, fields=UNFINISHED)
+    return sorted(pods)
 
 
 def _unless_ready(pod: Json) -> AwaitedPod | None:

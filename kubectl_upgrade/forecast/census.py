@@ -50,14 +50,14 @@ async def read_census(cluster: Cluster) -> Maybe[Census]:
     pods = await unless_forbidden(listed, "list pods in all namespaces")
     if isinstance(pods, Unknown):
         return pods
-    for kind, found in pods:
+    for kind, kept in pods:
         kinds.add(kind)
-        if isinstance(found, Workload):
-            census.ready[found] += 1
-        elif found and not found["spec"].get("nodeName"):
-            census.queued.append(found)
-        elif found and kind in {JOB, ""}:
-            census.finishing.append(found)
+        if isinstance(kept, Workload):
+            census.ready[kept] += 1
+        elif kept and not kept["spec"].get("nodeName"):
+            census.queued.append(kept)
+        elif kept and kind in {JOB, ""}:
+            census.finishing.append(kept)
     census.controllers = await read_controllers(cluster, kinds)
     census.destinations = Destinations(await read_nodes(cluster), await read_volume_affinities(cluster))
     return census

@@ -67,10 +67,10 @@ class Response(NamedTuple):
         if not self.ok:
             raise CopyError(f"a request to the copy's API server failed: {self.error}")
         try:
-            found: Json = json.loads(self.body)
+            decoded: Json = json.loads(self.body)
         except ValueError as error:
             raise CopyError(f"a response of the copy's API server was cut off: {error}") from error
-        return found
+        return decoded
 
 
 @dataclass(slots=True)

@@ -109,8 +109,8 @@ class DrainRules:
 
     def stateful_set(self, move: Move) -> StatefulSet:
         """For other kinds, and without the permission to read it, a StatefulSet with only the Ready replicas."""
-        found = self.census.controllers.stateful_sets
-        known = None if isinstance(found, Unknown) or move.facts.kind != STATEFUL_SET else found.get(move.workload.name)
+        sets = self.census.controllers.stateful_sets
+        known = None if isinstance(sets, Unknown) or move.facts.kind != STATEFUL_SET else sets.get(move.workload.name)
         return known or StatefulSet(replicas=self._healthy(move.workload))
 
     def _healthy(self, workload: Workload) -> int:

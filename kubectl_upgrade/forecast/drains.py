@@ -213,6 +213,6 @@ class _Evaluation:
         return bool(starting)
 
 
-def _conflict(one: _Node, other: _Node) -> bool:
-    shared = one.needs.keys() & other.needs.keys()
-    return any(one.needs[pdb] + other.needs[pdb] > allowed_evictions(pdb) for pdb in shared)
+def _conflict(node: _Node, other: _Node) -> bool:
+    shared = node.needs.keys() & other.needs.keys()
+    return any(node.needs[pdb] + other.needs[pdb] > allowed_evictions(pdb) for pdb in shared)

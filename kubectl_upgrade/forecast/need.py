@@ -63,7 +63,7 @@ def _pod(pod: Json) -> _Pod:
     containers = [*spec["containers"], *(spec.get("initContainers") or ())]
     moves = must_move(pod) or not spec.get("nodeName")
     # their sum is an upper bound, because init containers do not all run at once
-    requests = [(one.get("resources") or {}).get("requests") or {} for one in (spec, *containers)]
+    requests = [(part.get("resources") or {}).get("requests") or {} for part in (spec, *containers)]
     return _Pod(
         stays_on="" if moves else spec["nodeName"],
         requests=[{"pods": "1"}, spec.get("overhead") or {}, *requests],
@@ -76,7 +76,9 @@ def _restricts_others(pod: Json) -> bool:
     """Whether it has required pod anti-affinity, or is a kube-scheduler whose configuration file can add any rule."""
     spec, metadata = pod["spec"], pod["metadata"]
     if MIRROR in (metadata.get("annotations") or {}) and metadata["name"].startswith("kube-scheduler-"):
-        words = (word for one in spec["containers"] for key in ("command", "args") for word in one.get(key) or ())
+        words = (
+            word for container in spec["containers"] for key in ("command", "args") for word in container.get(key) or ()
+        )
         return any(word.partition("=")[0] == "--config" for word in words)
     return _REQUIRED in ((spec.get("affinity") or {}).get("podAntiAffinity") or {})
 
@@ -89,7 +91,7 @@ def _is_plain(pod: Json, containers: Iterable[Json]) -> bool:
         and spec.keys() <= _KNOWN_FIELDS
         and not any(_REQUIRED in rules for rules in (spec.get("affinity") or {}).values())
         and not any(KUBELET_VOLUMES.isdisjoint(volume) for volume in spec.get("volumes") or ())
-        and not any(port.get("hostPort") for one in containers for port in one.get("ports") or ())
+        and not any(port.get("hostPort") for container in containers for port in container.get("ports") or ())
     )
 
 

@@ -51,7 +51,7 @@ def replacement(pod: Json) -> Json:
     metadata = pod["metadata"]
     spec = {key: value for key, value in pod["spec"].items() if key != "ephemeralContainers"}
     for kind in spec.keys() & {"containers", "initContainers"}:
-        spec[kind] = [{key: one[key] for key in one.keys() - _RUNTIME_FIELDS} for one in spec[kind]]
+        spec[kind] = [{key: container[key] for key in container.keys() - _RUNTIME_FIELDS} for container in spec[kind]]
     spec["volumes"] = [volume for volume in spec.get("volumes") or () if KUBELET_VOLUMES.isdisjoint(volume)]
     if not _names_its_node(pod):
         del spec["nodeName"]

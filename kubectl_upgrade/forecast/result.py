@@ -91,7 +91,7 @@ class Forecast:
         """One line: how much was evaluated, and how many workloads have each kind of effect."""
         if not self.evaluated and not self.workloads:
             return visible(f"no drain forecast: {self.incomplete}")
-        counts = [f"{len(found)} {kind}" for kind in _KINDS if (found := self.having(kind))]
+        counts = [f"{len(workloads)} {kind}" for kind in _KINDS if (workloads := self.having(kind))]
         counts.append(f"{len(self.workloads) - len(self._affected())} unaffected")
         incomplete = f" ({self.incomplete})" if self.incomplete else ""
         return visible(
@@ -133,4 +133,4 @@ class Forecast:
 
     def _affected(self) -> list[Workload]:
         affected = (workload for workload, effects in self.workloads.items() if effects)
-        return sorted(affected, key=lambda one: (_KINDS.index(self._effects(one)[0][0].kind), one.name))
+        return sorted(affected, key=lambda workload: (_KINDS.index(self._effects(workload)[0][0].kind), workload.name))

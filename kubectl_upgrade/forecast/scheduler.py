@@ -41,15 +41,17 @@ class Scheduler:
         it places on a cordoned node, is created a second time, and that decision counts.
         """
         placements = await self._create(manifests)
-        doubtful = [i for i, one in enumerate(placements) if not one.node or one.node in self.copy.cordoned]
+        doubtful = [
+            i for i, placement in enumerate(placements) if not placement.node or placement.node in self.copy.cordoned
+        ]
         await self._delete([placements[i] for i in doubtful])
         for i, placement in zip(doubtful, await self._create([manifests[i] for i in doubtful]), strict=True):
             placements[i] = placement
-        await self._delete([one for one in placements if not one.node])
+        await self._delete([placement for placement in placements if not placement.node])
         return placements
 
     async def _delete(self, placements: Sequence[Placement]) -> None:
-        await self.copy.change([request for one in placements for request in deletion(one.pod)])
+        await self.copy.change([request for placement in placements for request in deletion(placement.pod)])
 
     async def _create(self, manifests: Sequence[Json]) -> list[Placement]:
         if not manifests:
@@ -66,8 +68,8 @@ class Scheduler:
             if not response.ok
         }
         while True:
-            found = listed.json()["items"]
-            for pod in [*found, *await self._finish_preemptions(found)]:
+            listed_pods = listed.json()["items"]
+            for pod in [*listed_pods, *await self._finish_preemptions(listed_pods)]:
                 name = pod["metadata"]["name"]
                 if name in pods and (placement := _placement(pod)):
                     decided[name] = placement
@@ -79,8 +81,8 @@ class Scheduler:
     async def _finish_preemptions(self, pods: Sequence[Json]) -> list[Json]:
         """Remove the terminating pods that these pods wait for, as a kubelet would. Returns them."""
         nodes = sorted({node for pod in pods if (node := _nominated(pod))})
-        found = await self.copy.pods_on(nodes)
-        terminating = [pod for on_node in found for pod in on_node if pod["metadata"].get("deletionTimestamp")]
+        pods_by_node = await self.copy.pods_on(nodes)
+        terminating = [pod for on_node in pods_by_node for pod in on_node if pod["metadata"].get("deletionTimestamp")]
         await self.copy.change([request for pod in terminating for request in deletion(pod)])
         self.preempted += [
             pod for pod in terminating if _condition(pod, "DisruptionTarget").get("reason") == "PreemptionByScheduler"
@@ -113,4 +115,4 @@ def _nominated(pod: Json) -> str:
 
 
 def _condition(pod: Json, kind: str) -> Json:
-    return next((one for one in pod["status"].get("conditions") or () if one["type"] == kind), {})
+    return next((condition for condition in pod["status"].get("conditions") or () if condition["type"] == kind), {})

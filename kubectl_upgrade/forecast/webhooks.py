@@ -32,8 +32,8 @@ async def with_webhook_deadlocks(forecast: Forecast, cluster: Cluster) -> Foreca
         if not others and (workload := down.get(first)):
             effects = forecast.workloads[workload]
             deadlocked[workload] = dict(effects) | {
-                Effect("deadlock", one.node, reason=one.reason, webhook=webhook.name): pods
-                for one, pods in effects.items()
-                if one.kind == "down" and one.until == one.node
+                Effect("deadlock", effect.node, reason=effect.reason, webhook=webhook.name): pods
+                for effect, pods in effects.items()
+                if effect.kind == "down" and effect.until == effect.node
             }
     return replace(forecast, workloads={**forecast.workloads, **deadlocked})

@@ -62,15 +62,15 @@ class Workloads:
 
     def judged(self, moves: Iterable[Move]) -> list[Move]:
         """The moves that can be evaluated. The other pods stay where they are in the copy."""
-        found = []
+        evaluable = []
         for move in moves:
             effects = self.effects[move.workload]
             effects.update(Effect("not-judged", reason=need) for need in registry_needs(move.pod, self.missing_on))
             if reason := why_not_judged(move.pod, self.scheduler_names):
                 effects[Effect("not-judged", reason=reason)] += 1
             else:
-                found.append(move)
-        return found
+                evaluable.append(move)
+        return evaluable
 
     async def evict(self, moves: Sequence[Move], *, force: bool = False) -> bool:
         """Evict those of the pods that may be evicted now, and replace them. Returns whether there were any.
@@ -109,7 +109,7 @@ class Workloads:
                 self.pending.remove(move)
                 self.effects[move.workload][Effect("deadlock", move.node, reason=move.unschedulable)] += 1
             for pdb in self.rules.exhausted(move):
-                reason = next((one.unschedulable for one in self.pending if pdb in one.pdbs), "")
+                reason = next((pending.unschedulable for pending in self.pending if pdb in pending.pdbs), "")
                 self.effects[move.workload][Effect("deadlock", move.node, reason=reason, pdb=str(pdb))] += 1
 
     async def record_still_pending(self) -> None:

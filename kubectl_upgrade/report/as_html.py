@@ -97,7 +97,7 @@ def _figures(report: RunReport) -> Element:
 
 
 def _requests(report: RunReport) -> str:
-    requests, failed = (sum(getattr(one, what) for one in report.measured) for what in ("requests", "failed"))
+    requests, failed = (sum(getattr(figures, what) for figures in report.measured) for what in ("requests", "failed"))
     counts = f"{requests} requests, {failed} failed" if report.measured else ""
     return "; ".join(filter(None, (counts, missing_figures(report))))
 
@@ -119,14 +119,14 @@ def _span(report: RunReport) -> str:
 
 def _trouble(report: RunReport) -> Element | None:
     """What needs attention: failed and skipped targets, skipped trials, and how to continue."""
-    found = needing_attention(report)
-    items = [*map(_problem, found), *(tag("li", str(skipped)) for skipped in report.skipped)]
+    targets = needing_attention(report)
+    items = [*map(_problem, targets), *(tag("li", str(skipped)) for skipped in report.skipped)]
     parts = [tag("ul", *items)] if items else []
     if has_not_ended(report):
         parts.append(tag("p", tag("code", "kubectl upgrade-cp status"), _NOT_ENDED))
     elif report.applies and report.applies[-1].how in {"failed", "stopped"}:
         last = report.applies[-1]
-        already_shown = any(last.message == target.why for target in found)
+        already_shown = any(last.message == target.why for target in targets)
         parts += [
             part for part in (None if already_shown else _message(last.message), _fix(last.fix)) if part is not None
         ]
@@ -168,7 +168,7 @@ def _sections(report: RunReport) -> Iterator[Element]:
     pairs = ((tag("th", name, scope="row"), tag("td", text)) for name, text in record_lines(report))
     yield tag("section", tag("h2", "Audit record"), _table(("", ""), list(pairs)), class_="record")
     if rows := node_rows(report):
-        lists = (_packages(names, found) for names, found in packages(report))
+        lists = (_packages(names, updates) for names, updates in packages(report))
         yield tag("section", tag("h2", "Operating system"), _plain_table(NODE_COLUMNS, rows), *lists, class_="every")
     if report.differences:
         yield _differences(report.differences)
@@ -187,8 +187,8 @@ def _sections(report: RunReport) -> Iterator[Element]:
 def _differences(differences: Differences) -> Element:
     about = tag("p", ABOUT, class_="quiet") if differences.changed else None
     changed = (
-        tag("details", tag("summary", title(one, differences)), tag("pre", *map(_diff_line, one.lines)))
-        for one in differences.changed
+        tag("details", tag("summary", title(diff, differences)), tag("pre", *map(_diff_line, diff.lines)))
+        for diff in differences.changed
     )
     others = tag("ul", *(tag("li", note) for note in notes(differences)))
     return tag("section", tag("h2", "Differences"), about, *changed, others, class_="every")
@@ -198,9 +198,9 @@ def _diff_line(line: str) -> Element:
     return tag({"+": "ins", "-": "del"}.get(line[:1], "span"), f"{line}\n")
 
 
-def _packages(names: str, found: Sequence[Sequence[str]]) -> Element:
-    summary = tag("summary", tag("b", names), tag("span", f" {several(len(found), 'package')}"))
-    return tag("details", summary, _plain_table(PACKAGE_COLUMNS, found))
+def _packages(names: str, updates: Sequence[Sequence[str]]) -> Element:
+    summary = tag("summary", tag("b", names), tag("span", f" {several(len(updates), 'package')}"))
+    return tag("details", summary, _plain_table(PACKAGE_COLUMNS, updates))
 
 
 def _plain_table(names: Sequence[str], rows: Sequence[Sequence[str]]) -> Element:

@@ -54,7 +54,7 @@ def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageR
         "title": review.title,
         "warnings": [*map(str, review.warnings)],
         "summary": {label.lower(): text for label, text in review.summary.items()},
-        "departures": [{**one._asdict(), "stages": list(one.stages)} for one in review.departures],
+        "departures": [{**departure._asdict(), "stages": list(departure.stages)} for departure in review.departures],
         "findings": [{**finding._asdict(), "nodes": nodes} for finding, nodes in review.findings],
         "waivers": [encode(waiver) for waiver in plan.waivers],
         "leftBehind": _left_behind(plan),
@@ -64,7 +64,7 @@ def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageR
                 "about": list(stage.about),
                 "parts": [
                     # `command` is always empty; it remains for programs that read it
-                    {"targets": names, "steps": [{**one._asdict(), "command": ""} for one in doing]}
+                    {"targets": names, "steps": [{**step._asdict(), "command": ""} for step in doing]}
                     for doing, names in stage.parts
                 ],
             }
@@ -77,6 +77,6 @@ def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageR
 def _changes(changes: NodeChanges) -> Json:
     return {
         "targets": changes.targets,
-        "steps": [{**one._asdict(), "effects": [*map(asdict, one.effects)]} for one in changes.steps],
+        "steps": [{**step._asdict(), "effects": [*map(asdict, step.effects)]} for step in changes.steps],
         "everyRun": [*map(asdict, changes.engine)],
     }

@@ -108,9 +108,9 @@ def _lines(report: RunReport) -> Iterator[str]:
             yield f"\nNext:\n\n{block(apply.fix)}"
     yield "\n## Audit record\n"
     yield from (f"- {name.lower()}: {escape_markdown(text)}" for name, text in record_lines(report))
-    if found := node_rows(report):
+    if os_rows := node_rows(report):
         yield "\n## Operating system\n"
-        yield from table(NODE_COLUMNS, found)
+        yield from table(NODE_COLUMNS, os_rows)
         for names, updates in packages(report):
             yield f"\n{escape_markdown(names)}:\n"
             yield from table(PACKAGE_COLUMNS, updates)
@@ -118,7 +118,7 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield "\n## Stages\n"
     yield from table(("stage", "done", "planned", "started"), _stages(report))
     yield "\n## Nodes\n"
-    rows = ((one.name, one.result, duration(one.seconds)) for one in report.targets)
+    rows = ((target.name, target.result, duration(target.seconds)) for target in report.targets)
     yield from table(("node", "result", "time"), rows)
     if report.times:
         yield f"\n## {TIMES_TITLE}\n"
@@ -130,8 +130,8 @@ def _differences(differences: Differences) -> Iterator[str]:
         yield "\n## Differences\n"
         if differences.changed:
             yield f"{escape_markdown(ABOUT)}\n"
-        for one in differences.changed:
-            yield collapsible_block(title(one, differences), [block("\n".join(one.lines), "diff") + "\n"])
+        for document in differences.changed:
+            yield collapsible_block(title(document, differences), [block("\n".join(document.lines), "diff") + "\n"])
         yield from (f"- {escape_markdown(note)}" for note in notes(differences))
 
 
@@ -220,9 +220,9 @@ def step_blocks(stages: Iterable[StageReview]) -> Iterator[str]:
 
 def change_blocks(changes: Iterable[NodeChanges]) -> Iterator[str]:
     """What changes on each kind of node, collapsed."""
-    for one in changes:
-        lines = (f"NODE is the node's name, {LEGEND}\n", block("\n".join(change_lines(one))), "")
-        yield collapsible_block(one.title, lines)
+    for node_changes in changes:
+        lines = (f"NODE is the node's name, {LEGEND}\n", block("\n".join(change_lines(node_changes))), "")
+        yield collapsible_block(node_changes.title, lines)
 
 
 def _stages(report: RunReport) -> Iterator[tuple[str, ...]]:

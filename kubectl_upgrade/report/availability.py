@@ -46,23 +46,23 @@ def _sum(parts: list[journal_event.RequestFigures]) -> Availability:
 
 def availability_lines(past: JournalState) -> Iterator[str]:
     """The figures as lines of a summary."""
-    found, missing = availability_of(past), not_measured(past.availability.unmeasured)
-    if not found:
+    by_kind, missing = availability_of(past), not_measured(past.availability.unmeasured)
+    if not by_kind:
         yield "API availability was not measured."
         return
-    for kind, seen in found.items():
+    for kind, seen in by_kind.items():
         delayed = f", delayed {seen.delayed}" if seen.delayed else ""
         yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, longest gap {seen.gap:.1f} s"
     if missing:
         yield f"API availability was {missing}."
-    if any(seen.delayed for seen in found.values()):
+    if any(seen.delayed for seen in by_kind.values()):
         yield (
             f"A delayed request succeeded after more than {DELAY_SECONDS} s. Clients and load balancers with a timeout "
             "shorter than the gap saw errors. Watches end whenever their API server restarts."
         )
-    if any(seen.twice for seen in found.values()):
+    if any(seen.twice for seen in by_kind.values()):
         yield "Some requests failed twice in a row, so clients that retry once saw errors."
-    elif any(seen.failed for seen in found.values()) and not missing:
+    elif any(seen.failed for seen in by_kind.values()) and not missing:
         yield "No request failed twice in a row, so clients that retry once saw no errors."
 
 
@@ -84,7 +84,7 @@ def api_availability(report: RunReport) -> str:
         return "not measured"
     if report.outages:
         return f"longest outage {duration(max(outage.seconds for outage in report.outages))}"
-    if delayed := sum(one.delayed for one in report.measured):
+    if delayed := sum(figures.delayed for figures in report.measured):
         return f"no request failed, {delayed} delayed"
     probe = report.plan.availability if isinstance(report.plan, Plan) else None
     complete = report.state == "done" and not report.unmeasured

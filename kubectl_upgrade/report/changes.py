@@ -61,8 +61,8 @@ def stage_changes(was: Plan, now: Plan) -> Iterator[Change]:
     before, after = _stages(was), _stages(now)
     for name in {**before, **after}:
         if name in before and name in after:
-            found = _between(before[name].complete, after[name].complete, "")
-            yield from (change._replace(stage=name) for change in found)
+            differences = _between(before[name].complete, after[name].complete, "")
+            yield from (change._replace(stage=name) for change in differences)
         elif name in before:
             yield Change("", before[name].written, None, name)
         else:
@@ -118,13 +118,13 @@ class _StageData(NamedTuple):
 
 
 def _stages(plan: Plan) -> dict[str, _StageData]:
-    found = {}
+    stages = {}
     for name, hop in zip(_hop_names(plan), plan.hops, strict=True):
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
             written = {key: value for key, value in encode(stage, for_review=True).items() if key != "stage"}
             names = [target.name for target in targets]
-            found[f"{name}/{stage.stage}"] = _StageData(written, _complete(stage, str(hop.to)), names)
-    return found
+            stages[f"{name}/{stage.stage}"] = _StageData(written, _complete(stage, str(hop.to)), names)
+    return stages
 
 
 def _complete(stage: Stage, version: str) -> Json:
@@ -143,11 +143,11 @@ def _all_fields(value: object) -> Json:
 
 def _stages_by_target(stages: Mapping[str, _StageData]) -> dict[str, list[str]]:
     """Name of a target → its stages."""
-    found: dict[str, list[str]] = {}
+    by_target: dict[str, list[str]] = {}
     for name, stage in stages.items():
         for target in stage.targets:
-            found.setdefault(target, []).append(name)
-    return found
+            by_target.setdefault(target, []).append(name)
+    return by_target
 
 
 def _moved(before: Mapping[str, list[str]], after: Mapping[str, list[str]]) -> Iterator[str]:
@@ -184,14 +184,14 @@ def _reordered(before: list[str], after: list[str], path: str) -> Iterator[Chang
     """Compare the order of the names that both lists have, and report the part that differs."""
     common = set(before) & set(after)
     was, now = ([name for name in names if name in common] for names in (before, after))
-    moved = [index for index, (one, other) in enumerate(zip(was, now, strict=True)) if one != other]
+    moved = [index for index, (old, new) in enumerate(zip(was, now, strict=True)) if old != new]
     if moved:
         yield Change(f"order of {path}", was[moved[0] : moved[-1] + 1], now[moved[0] : moved[-1] + 1])
 
 
 def _named(was: list[Any], now: list[Any]) -> tuple[dict[str, Any], dict[str, Any]] | None:
     """Both lists as name → entry; None if an entry has no name, or two have the same."""
-    found = []
+    mappings = []
     for entries in (was, now):
         if not all(isinstance(entry, dict) for entry in entries):
             return None
@@ -201,8 +201,8 @@ def _named(was: list[Any], now: list[Any]) -> tuple[dict[str, Any], dict[str, An
         by_name = dict(zip(names, entries, strict=True))
         if len(by_name) != len(entries):
             return None
-        found.append(by_name)
-    return found[0], found[1]
+        mappings.append(by_name)
+    return mappings[0], mappings[1]
 
 
 def _name(entry: Json) -> str:

@@ -28,14 +28,14 @@ class Departure(NamedTuple):
 def departures(plan: Plan) -> tuple[Departure, ...]:
     """Every difference, removals first. Empty for a plan that was made with default options and not edited."""
     default, variants = default_plan(plan)
-    found: dict[Departure, list[str]] = {Departure("changed", variant): [] for variant in variants}
+    stages_by_departure: dict[Departure, list[str]] = {Departure("changed", variant): [] for variant in variants}
     for change in (*field_changes(default, plan), *stage_changes(default, plan)):
         stage = change.stage if len(plan.hops) > 1 else change.stage.partition("/")[2]
-        stages = found.setdefault(_departure(change, stage), [])
+        stages = stages_by_departure.setdefault(_departure(change, stage), [])
         if stage and change.path:
             stages.append(stage)
     order = ("removed", "changed", "added")
-    merged = (departure._replace(stages=tuple(stages)) for departure, stages in found.items())
+    merged = (departure._replace(stages=tuple(stages)) for departure, stages in stages_by_departure.items())
     return tuple(sorted(merged, key=lambda departure: order.index(departure.change)))
 
 

@@ -29,8 +29,8 @@ def notes(differences: Differences) -> Iterator[str]:
         yield f"Unchanged{_on(nodes)}{_hop(version, differences)}: {', '.join(names)}"
     for kept in differences.kept:
         yield f"Kept by the plan{_on(kept.nodes)}: {some_of(kept.settings, 20)}"
-    for one in differences.omitted:
-        yield f"Not shown: {one.what}{_on(one.nodes)}{_hop(one.version, differences)}: {one.reason}"
+    for omission in differences.omitted:
+        yield f"Not shown: {omission.what}{_on(omission.nodes)}{_hop(omission.version, differences)}: {omission.reason}"
     if differences.changed:
         yield _NEVER_SHOWN
 
@@ -54,5 +54,5 @@ def _on(nodes: Sequence[str]) -> str:
 def _hop(version: str, differences: Differences) -> str:
     """The hop's target, if the differences are those of several hops."""
     versions = {document.version for document in (*differences.changed, *differences.unchanged)}
-    versions |= {one.version for one in differences.omitted if one.nodes}
+    versions |= {omission.version for omission in differences.omitted if omission.nodes}
     return f" ({version})" if len(versions) > 1 else ""

@@ -72,7 +72,9 @@ class Downloads:
                 self.found.update(_files(FetchPackages(version=hop.from_), family, hop.to))
         # a pinned tag may be that of a private build
         for name, tag in (("coredns", config.dns_image_tag), ("etcd", config.etcd_image_tag)):
-            self.running_images |= {one for one in self.found if one.name.endswith(f"/{name}") and one.version == tag}
+            self.running_images |= {
+                download for download in self.found if download.name.endswith(f"/{name}") and download.version == tag
+            }
         for node in plan.control_planes:
             if etcd_version(node.versions.etcd):
                 self.running_images.add(_image(f"{etcd_repository(config)}:{node.versions.etcd}-{node.etcd_build}"))
@@ -96,7 +98,7 @@ def _etcd_patches(plan: Plan, hop: Hop) -> tuple[PullEtcd, ...]:
     """The hop's pull-etcd steps. While the mirror lacks the image, a plan is blocked and has no such step yet."""
     blocked = any((entry.check, entry.result) == ("etcd-minimum", "blocker") for entry in plan.preflight)
     if blocked and not hop.steps_of(PullEtcd):
-        hop = next(one for one in default_plan(plan).plan.hops if one.to == hop.to)
+        hop = next(default for default in default_plan(plan).plan.hops if default.to == hop.to)
     return tuple(hop.steps_of(PullEtcd))
 
 

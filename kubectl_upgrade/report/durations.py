@@ -29,11 +29,11 @@ class DurationEstimate:
         self._measured: dict[tuple[str, bool], tuple[float, int, float]] = {}
         self._expected: dict[tuple[str, bool], float] = {(GATE, True): 3.0}
         stages = [stage for hop in plan.hops for stage in hop.stages]
-        self._last_disruptive = next((one for one in reversed(stages) if _is_disruptive(one)), None)
+        self._last_disruptive = next((stage for stage in reversed(stages) if _is_disruptive(stage)), None)
 
     def expect(self, seconds: Mapping[str, float], *, control_plane: bool) -> None:
         """Replace the declared durations of these steps, on control planes or on the other targets."""
-        self._expected |= {(step, control_plane): one for step, one in seconds.items()}
+        self._expected |= {(step, control_plane): expected for step, expected in seconds.items()}
 
     def learn(self, target: str, step: str, seconds: float) -> None:
         """Record how long a step took on a target."""

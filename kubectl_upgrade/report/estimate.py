@@ -55,7 +55,7 @@ def estimate(
     stages = [
         (stage, left)
         for hop, stage, targets in stages_of(plan)
-        if (left := [one for one in targets if not done or str(StageTarget(hop, stage, one)) not in done])
+        if (left := [target for target in targets if not done or str(StageTarget(hop, stage, target)) not in done])
     ]
     timed, durations, basis = _timed(plan, earlier), DurationEstimate(plan), dict[str, None]()
     steps: dict[bool, dict[str, float]] = {True: {}, False: {}}
@@ -96,13 +96,13 @@ def _steps(
     stages: Sequence[tuple[Stage, list[Target]]], *, control_plane: bool
 ) -> Iterable[tuple[Stage, Step, list[str]]]:
     """Each kind of step once, with its first stage and all its targets: control planes, or the others."""
-    found: dict[str, tuple[Stage, Step, list[str]]] = {}
+    steps: dict[str, tuple[Stage, Step, list[str]]] = {}
     for stage, targets in stages:
         names = [target.name for target in targets if isinstance(target, ControlPlane) == control_plane]
         if names:
             for planned in stage.steps:
-                found.setdefault(planned.step.NAME, (stage, planned.step, []))[2].extend(names)
-    return found.values()
+                steps.setdefault(planned.step.NAME, (stage, planned.step, []))[2].extend(names)
+    return steps.values()
 
 
 def _parts(

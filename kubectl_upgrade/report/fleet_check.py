@@ -65,7 +65,9 @@ def check_from_facts(facts: Facts, now: datetime) -> ClusterCheck:
     """The columns that need no target version. The cluster is `incomplete` until `with_checks` has its results."""
     oldest = min((facts.goes_on_from, *(node.kubelet for node in facts.nodes)))
     backups = backups_of(facts.hosts, [node.name for node in facts.control_planes])
-    made = [one.made for own in backups.values() if not isinstance(own, Unknown) for one in own if one.complete]
+    made = [
+        backup.made for own in backups.values() if not isinstance(own, Unknown) for backup in own if backup.complete
+    ]
     certificates = dict(_certificates(facts))
     return ClusterCheck(
         state="incomplete",
@@ -73,7 +75,7 @@ def check_from_facts(facts: Facts, now: datetime) -> ClusterCheck:
         version=facts.kubeadm_config.kubernetes_version,
         oldest=oldest,
         support=support_of(oldest, now.date()),
-        certificate=min((one for item in certificates.items() for one in _expiries(*item)), default=None),
+        certificate=min((expiry for item in certificates.items() for expiry in _expiries(*item)), default=None),
         runtimes=tuple(sorted({visible(node.runtime) for node in facts.nodes if node.runtime}, key=natural_sort_key)),
         backup=_time(max(made)) if made else None,
         unread=tuple(name for name, own in backups.items() if isinstance(own, Unknown) or name not in certificates),
@@ -82,9 +84,9 @@ def check_from_facts(facts: Facts, now: datetime) -> ClusterCheck:
 
 def with_checks(cluster: ClusterCheck, checked: CheckedUpgrade) -> ClusterCheck:
     """Add the target and the results. The state corresponds to the exit code of `check` for this cluster alone."""
-    results = tuple(one for one in checked.check_results if one.result != "pass")
+    results = tuple(check for check in checked.check_results if check.result != "pass")
     error = checked.intermediate_error
-    state: State = "incomplete" if any(one.result == "unknown" for one in results) else "ready"
+    state: State = "incomplete" if any(check.result == "unknown" for check in results) else "ready"
     return replace(
         cluster,
         state="blocked" if error or blockers(results) else state,
@@ -110,11 +112,11 @@ def _certificates(facts: Facts) -> Iterator[tuple[str, Certificates]]:
             yield name, host.certificates
 
 
-def _expiries(node: str, found: Certificates) -> Iterator[Expiry]:
+def _expiries(node: str, pki: Certificates) -> Iterator[Expiry]:
     """A kubelet rotates its client certificate, so that one counts only once it has expired."""
-    ends = [(one.ends, one.name) for one in found.certificates if one.name != "kubelet" or one.ends <= found.now]
-    ends += [(authority.ends, authority.name) for authority in found.authorities]
-    return (Expiry(_time(end), name, node, expired=end <= found.now) for end, name in ends)
+    ends = [(cert.ends, cert.name) for cert in pki.certificates if cert.name != "kubelet" or cert.ends <= pki.now]
+    ends += [(authority.ends, authority.name) for authority in pki.authorities]
+    return (Expiry(_time(end), name, node, expired=end <= pki.now) for end, name in ends)
 
 
 def _time(seconds: int) -> datetime:

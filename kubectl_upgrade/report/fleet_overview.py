@@ -29,23 +29,23 @@ class Shared(NamedTuple):
 
 def shared_warnings(groups: Iterable[tuple[Review, Sequence[str]]]) -> list[Shared]:
     """The warnings of all groups, the most serious first. Each group comes with its contexts."""
-    found: dict[tuple[int, str, str], set[str]] = {}
+    by_warning: dict[tuple[int, str, str], set[str]] = {}
     for review, contexts in groups:
         for warning in review.warnings:
-            found.setdefault((KINDS.index(warning.kind), warning.name, warning.text), set()).update(contexts)
-    return _in_order(found)
+            by_warning.setdefault((KINDS.index(warning.kind), warning.name, warning.text), set()).update(contexts)
+    return _in_order(by_warning)
 
 
 def shared_findings(groups: Iterable[tuple[Review, Sequence[str]]]) -> list[Shared]:
     """The checks that warn or could not be completed. `text` is their result."""
-    found: dict[tuple[int, str, str], set[str]] = {}
+    by_finding: dict[tuple[int, str, str], set[str]] = {}
     for review, contexts in groups:
         for finding, _ in review.findings:
             if finding.result in _RESULTS:
                 key = (_RESULTS.index(finding.result), finding.check, finding.result)
-                found.setdefault(key, set()).update(contexts)
-    return _in_order(found)
+                by_finding.setdefault(key, set()).update(contexts)
+    return _in_order(by_finding)
 
 
-def _in_order(found: dict[tuple[int, str, str], set[str]]) -> list[Shared]:
-    return [Shared(key[1], key[2], sorted(found[key], key=natural_sort_key)) for key in sorted(found)]
+def _in_order(contexts: dict[tuple[int, str, str], set[str]]) -> list[Shared]:
+    return [Shared(key[1], key[2], sorted(contexts[key], key=natural_sort_key)) for key in sorted(contexts)]

@@ -76,7 +76,7 @@ class Groups:
     def add(self, context: str, plan: Plan, file: bytes) -> None:
         """Add a valid plan. `file`: the bytes that it was read from."""
         # a warning can depend on the size: maxUnavailable 3 is most of a small pool
-        warnings = [(one.name, one.text) for one in warnings_of(plan, file, datetime.now(UTC).date())]
+        warnings = [(warning.name, warning.text) for warning in warnings_of(plan, file, datetime.now(UTC).date())]
         parts = without_names(plan, file) | {"warnings": warnings}
         key = tuple(sorted((part, _hash(value)) for part, value in parts.items()))
         group = self._groups.setdefault(key, Group(plan, file, []))

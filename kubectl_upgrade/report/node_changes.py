@@ -54,14 +54,16 @@ def node_changes(plan: Plan, node: str = "") -> list[NodeChanges]:
     for target, done in stages.items():
         changes = (StepChanges(hop, step.NAME, named(its)) for hop, steps in done for step, its in steps if its)
         kinds.setdefault((tuple(changes), isinstance(target, WholeCluster)), []).append(target.name)
-    found = (NodeChanges(names, steps, () if whole else engine) for (steps, whole), names in kinds.items())
-    return [one for one in found if one.steps or one.engine]
+    changes_by_kind = (NodeChanges(names, steps, () if whole else engine) for (steps, whole), names in kinds.items())
+    return [kind for kind in changes_by_kind if kind.steps or kind.engine]
 
 
 def change_lines(changes: NodeChanges, columns: int = 0) -> Iterator[str]:
     """The usual changes by step, then those of special cases. With 0 columns, no line is wrapped."""
-    several_hops = len({one.hop for one in changes.steps}) > 1
-    parts = [(f"{one.step} ({one.hop})" if several_hops else one.step, one.effects) for one in changes.steps]
+    several_hops = len({change.hop for change in changes.steps}) > 1
+    parts = [
+        (f"{change.step} ({change.hop})" if several_hops else change.step, change.effects) for change in changes.steps
+    ]
     cases: dict[str, tuple[dict[str, None], dict[Effect, None]]] = {}
     for name, effects in [*parts, (_ENGINE, changes.engine)]:
         if usual := [effect for effect in effects if not effect.when]:

@@ -17,7 +17,7 @@ from kubectl_upgrade.steps.targets import WholeCluster
 
 def node_scripts(plan: Plan | RepairPlan, node: str = "") -> dict[str, str]:
     """The text of every script that `apply` or `abort` can run on this node, by path. Without a name, on any node."""
-    control_plane = node in {"", *(one.name for one in plan.control_planes)}
+    control_plane = node in {"", *(target.name for target in plan.control_planes)}
     if isinstance(plan, RepairPlan):
         return scripts_for(_repair_actions(plan, node, control_plane=control_plane), facts=fact_names())
     return scripts_for(

@@ -23,10 +23,10 @@ def packages(report: RunReport) -> list[tuple[str, list[tuple[str, ...]]]]:
     """
     alike: dict[tuple[tuple[str, ...], ...], list[str]] = {}
     for target in report.targets:
-        found = tuple(Tag.UPDATE.fields(target.told))
-        if found:
-            alike.setdefault(found, []).append(target.name)
-    return [(some_of(names, 10), list(found)) for found, names in alike.items()]
+        updates = tuple(Tag.UPDATE.fields(target.told))
+        if updates:
+            alike.setdefault(updates, []).append(target.name)
+    return [(some_of(names, 10), list(updates)) for updates, names in alike.items()]
 
 
 def _row(target: TargetReport) -> tuple[str, ...]:

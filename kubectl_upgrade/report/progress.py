@@ -107,9 +107,9 @@ class ProgressTracker:
         """Targets of this stage whose turn has not come."""
         return len(self._left) - len(self.at_work)
 
-    def expected(self, one: TargetInProgress) -> float:
+    def expected(self, work: TargetInProgress) -> float:
         """Expected seconds for the target's step; 0 before its first step."""
-        return self._estimate.step(one.target, one.step) if one.step else 0.0
+        return self._estimate.step(work.target, work.step) if work.step else 0.0
 
     def is_late(self, target: TargetInProgress, now: float) -> bool:
         """Whether the target's step has taken clearly longer than expected."""
@@ -127,15 +127,15 @@ class ProgressTracker:
             return sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages)
         _, stage, _ = self._stages[self.number - 1]
         here = self._estimate.stage(stage, [*self._left.values()])
-        begun = sum(min(now - one.since, self.expected(one)) for one in self.at_work.values())
-        done = sum(self._done(stage, one) for one in self.at_work.values())
+        begun = sum(min(now - work.since, self.expected(work)) for work in self.at_work.values())
+        done = sum(self._done(stage, work) for work in self.at_work.values())
         concurrent = max(1, len(self.at_work))
         return max(1.0, here - (begun + done) / concurrent) + self._after
 
-    def _done(self, stage: Stage, one: TargetInProgress) -> float:
+    def _done(self, stage: Stage, work: TargetInProgress) -> float:
         """Expected seconds of the steps that the target has finished."""
         return sum(
-            self._estimate.step(one.target, planned.step.NAME) for planned in stage.steps[: max(0, one.number - 1)]
+            self._estimate.step(work.target, planned.step.NAME) for planned in stage.steps[: max(0, work.number - 1)]
         )
 
     def take(self, event: Event, now: float) -> None:
@@ -159,7 +159,7 @@ class ProgressTracker:
 
     def _stage(self, name: str, targets: frozenset[str]) -> None:
         self.number = next(n for n in range(1, self.stages + 1) if self._name(n - 1) == name)
-        self._left = {one.name: one for one in self._stages[self.number - 1][2] if one.name in targets}
+        self._left = {target.name: target for target in self._stages[self.number - 1][2] if target.name in targets}
         self.ended.clear()
         self._after = sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages[self.number :])
 
@@ -170,8 +170,8 @@ class ProgressTracker:
         self.api.longest = max(self.api.longest, event.silent)
 
     def _step(self, event: StepBegins | StepSays | StepWaits | StepEnds, now: float) -> None:
-        one = self.at_work.get(event.id.target)
-        if one is None:
+        work = self.at_work.get(event.id.target)
+        if work is None:
             # a node of the next stage, which prepares during the step of this stage's only target
             if isinstance(event, StepBegins):
                 for current in self.at_work.values():
@@ -180,15 +180,15 @@ class ProgressTracker:
         match event:
             case StepBegins(step_id, title):
                 names = [planned.name for planned in self._stages[self.number - 1][1].steps] if self.number else []
-                one.step, one.title, one.since, one.said = step_id.step, title, now, ""
-                one.of = len(names)
-                one.number = names.index(step_id.step) + 1 if step_id.step in names else 0
+                work.step, work.title, work.since, work.said = step_id.step, title, now, ""
+                work.of = len(names)
+                work.number = names.index(step_id.step) + 1 if step_id.step in names else 0
             case StepSays(_, line):
-                one.said = line.strip() or one.said
+                work.said = line.strip() or work.said
             case StepWaits(_, missing):
-                one.said = f"waiting: {missing}"
+                work.said = f"waiting: {missing}"
             case StepEnds(step_id, how, seconds):
                 if how == "done":
                     self._estimate.learn(step_id.target, step_id.step, seconds)
-                if one.number and one.number == len(self._stages[self.number - 1][1].steps_ahead) and how != "failed":
-                    one.step, one.title, one.since, one.said = "", "prepared, waiting for its turn", now, ""
+                if work.number and work.number == len(self._stages[self.number - 1][1].steps_ahead) and how != "failed":
+                    work.step, work.title, work.since, work.said = "", "prepared, waiting for its turn", now, ""

@@ -80,7 +80,7 @@ def _age(written: str, now: datetime) -> str:
 
 def repair_stages(plan: RepairPlan, node: str = "") -> Iterator[StageReview]:
     """The stages in order. With `node`, only what may run on that node."""
-    control_plane = node in {"", *(one.name for one in plan.control_planes)}
+    control_plane = node in {"", *(target.name for target in plan.control_planes)}
     for stage in plan.stages:
         if isinstance(stage.targets, tuple):
             targets = [name for name in stage.targets if node in {"", name}]

@@ -61,13 +61,13 @@ class Review:
 
 def review(plan: Plan, file: bytes = b"") -> Review:
     """Review a valid plan. `file`: the bytes that it was read from."""
-    found, edited, today = findings(plan), edited_parts(plan, file), datetime.now(UTC).date()
+    all_findings, edited, today = findings(plan), edited_parts(plan, file), datetime.now(UTC).date()
     rows = overview(plan, today)
     summary = {
         "Nodes": rows.pop("Nodes"),
         **({"Duration": estimate(plan).line} if plan.hops else {}),
         **rows,
-        "Checks": _check_counts(found, edited or []),
+        "Checks": _check_counts(all_findings, edited or []),
         "Edited": _edits(edited),
     }
     return Review(
@@ -75,13 +75,13 @@ def review(plan: Plan, file: bytes = b"") -> Review:
         warnings=warnings_of(plan, file, today),
         summary=summary,
         departures=departures(plan),
-        findings=found,
+        findings=all_findings,
         digest=digest(plan),
     )
 
 
-def _check_counts(found: list[tuple[FindingText, list[str]]], edited: list[Edit]) -> str:
-    counts = Counter(finding.result for finding, _ in found)
+def _check_counts(all_findings: list[tuple[FindingText, list[str]]], edited: list[Edit]) -> str:
+    counts = Counter(finding.result for finding, _ in all_findings)
     counted = ", ".join(several(counts[result], name) for result, name in _RESULTS.items() if counts[result])
     if any(edit.part == "preflight" for edit in edited):
         counted = f"unknown, because the findings were edited ({counted or 'none'} left)"
@@ -94,15 +94,15 @@ def _edits(parts: list[Edit] | None) -> str:
     return f"yes: {some_of([*map(str, parts)], 20)}" if parts else "no, according to the checksums in the file"
 
 
-def with_their_nodes(found: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
+def with_their_nodes(node_findings: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
     """Each finding once, with its nodes. A finding about the whole cluster has none.
 
     Texts that differ only in the name of their node count as equal. That name is then replaced by `NODE`.
     """
     once: dict[FindingText, dict[str, FindingText]] = {}
-    found = list(found)
-    counts = Counter(finding for finding, _ in found)
-    for finding, node in found:
+    node_findings = list(node_findings)
+    counts = Counter(finding for finding, _ in node_findings)
+    for finding, node in node_findings:
         alike = (
             finding
             # a text that several nodes share may name one of them

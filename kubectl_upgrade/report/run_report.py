@@ -174,7 +174,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     targets = {target.name: target for target in _planned(plan)}
     _Replay(report, targets).all(entries)
     report.targets = [target for target in targets.values() if target.planned or target.works]
-    stages = {str(hop.id_of(stage)): [one.name for one in on] for hop, stage, on in stages_of(plan)}
+    stages = {str(hop.id_of(stage)): [target.name for target in on] for hop, stage, on in stages_of(plan)}
     report.stages = list(_stages(stages, report, entries))
     past, changes = JournalState.of(entries), last_changes(plan)
     report.nodes = past.count_done(changes), len(changes)

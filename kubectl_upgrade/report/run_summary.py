@@ -71,7 +71,7 @@ def other_add_ons(neighbours: UnmanagedAddOns) -> Iterator[tuple[str, tuple[str,
         "cloud controller": neighbours.cloud,
         "kubelet": neighbours.serving_certificates,
     }
-    return ((kind, found) for kind, found in kinds.items() if found)
+    return ((kind, names) for kind, names in kinds.items() if names)
 
 
 def not_managed_by_kubeadm(plan: Plan) -> Iterator[tuple[str, str]]:
@@ -106,7 +106,7 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
     if report.neighbours is None or report.rehearsal:
         yield "Not upgraded", NOT_UPGRADED if plan.containerd else f"the container runtime, {NOT_UPGRADED}"
     else:
-        yield from (("Not upgraded", f"{kind}: {', '.join(found)}") for kind, found in other_add_ons(report.neighbours))
+        yield from (("Not upgraded", f"{kind}: {', '.join(names)}") for kind, names in other_add_ons(report.neighbours))
 
 
 def interruptions(report: RunReport) -> list[Apply]:

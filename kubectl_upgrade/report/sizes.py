@@ -56,7 +56,7 @@ def _findings(plan: Plan, findings: list[Json]) -> Iterator[Json]:
             general |= {"node": lists[names], "message": message}
         alike.setdefault(json.dumps(general, sort_keys=True), []).append(finding)
     for text, same in alike.items():
-        if {one.get("node") for one in same} in (workers, {None}):
+        if {finding.get("node") for finding in same} in (workers, {None}):
             yield json.loads(text)
         else:
             yield from same

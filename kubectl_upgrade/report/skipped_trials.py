@@ -29,10 +29,10 @@ class SkippedTrial:
 def skipped_trials(reasons: Mapping[str, Sequence[str]]) -> list[SkippedTrial]:
     """Group the reasons that a journal has for each step ID."""
     alike: dict[tuple[str, str, str], list[str]] = {}
-    for step_id, found in reasons.items():
-        for reason in found:
-            one = StepId.parse(step_id)
-            alike.setdefault((one.hop, one.step, redacted(reason)), []).append(one.target)
+    for step_id, step_reasons in reasons.items():
+        for reason in step_reasons:
+            parsed = StepId.parse(step_id)
+            alike.setdefault((parsed.hop, parsed.step, redacted(reason)), []).append(parsed.target)
     return [
         SkippedTrial(version=version, step=step, nodes=tuple(dict.fromkeys(nodes)), reason=reason)
         for (version, step, reason), nodes in alike.items()
@@ -41,4 +41,4 @@ def skipped_trials(reasons: Mapping[str, Sequence[str]]) -> list[SkippedTrial]:
 
 def in_rehearsal(skipped: Iterable[SkippedTrial]) -> list[SkippedTrial]:
     """Leave out the forecast: the simulation can never make one, which says nothing about the plan."""
-    return [one for one in skipped if one.step != ForecastDrains.NAME]
+    return [trial for trial in skipped if trial.step != ForecastDrains.NAME]

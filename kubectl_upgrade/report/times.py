@@ -51,7 +51,7 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
         node = times.setdefault(step_id.target, NodeTimes())
         kind = kind_of(step_id.step)
         setattr(node, kind, getattr(node, kind) + seconds)
-    preparing = {str(one.target_id) for one in map(StepId.parse, past.seconds) if kind_of(one.step) == "prepare"}
+    preparing = {str(step.target_id) for step in map(StepId.parse, past.seconds) if kind_of(step.step) == "prepare"}
     for subject, seconds in past.between.items():
         node = times.setdefault(TargetId.parse(subject).target, NodeTimes())
         node.waits += past.gates.get(subject, 0.0)

@@ -44,7 +44,7 @@ def gate_excuses(health: journal_event.Health | None) -> list[Excuse]:
         return []
     released = (text.removesuffix(")").rpartition(" (") for text in health.not_healthy)
     return [
-        *(Excuse(Kind(one["kind"]), one["subject"], one["evidence"]) for one in health.excuses),
+        *(Excuse(Kind(excuse["kind"]), excuse["subject"], excuse["evidence"]) for excuse in health.excuses),
         *(Excuse(_RELEASED_REASONS.get(why, Kind.NOT_COMPARED), subject, why) for subject, _, why in released),
     ]
 
@@ -52,16 +52,20 @@ def gate_excuses(health: journal_event.Health | None) -> list[Excuse]:
 def all_excuses(health: journal_event.Health | None, skipped: Iterable[SkippedTrial]) -> list[Excuse]:
     """The key `excuses` of the JSON report. Programs rely on it being empty only after a flawless run."""
     excuses = gate_excuses(health)
-    named = {one.subject for one in excuses if one.kind is not Kind.SCALED_DOWN}
+    named = {excuse.subject for excuse in excuses if excuse.kind is not Kind.SCALED_DOWN}
     comparison = comparison_of(health) or Comparison(compared=0)
     changed = (*comparison.worse, *comparison.not_worse)
     for kind, problems in ((Kind.NOT_COMPARED, changed), (Kind.UNSTABLE, comparison.still_unhealthy)):
-        excuses += (Excuse(kind, one.subject, f"it {one.problem}") for one in problems if one.subject not in named)
+        excuses += (
+            Excuse(kind, problem.subject, f"it {problem.problem}")
+            for problem in problems
+            if problem.subject not in named
+        )
     for text in comparison.unread:
         subject, _, why = text.partition(": ")
         excuses.append(Excuse(Kind.NOT_READABLE, subject, why))
-    for one in skipped:
-        excuses += (Excuse(Kind.TEST_SKIPPED, f"{one.step} on {node}", one.reason) for node in one.nodes)
+    for trial in skipped:
+        excuses += (Excuse(Kind.TEST_SKIPPED, f"{trial.step} on {node}", trial.reason) for node in trial.nodes)
     return excuses
 
 
@@ -72,13 +76,15 @@ def workload_sections(health: journal_event.Health | None, most: int | None = No
     """
     comparison, excuses = comparison_of(health) or Comparison(compared=0), gate_excuses(health)
     if comparison_of(health):  # nothing is wrong with these, and autoscalers cause many
-        excuses = [one for one in excuses if one.kind is not Kind.SCALED_DOWN]
-    listed = {one.subject for one in (*comparison.worse, *comparison.still_unhealthy)}
+        excuses = [excuse for excuse in excuses if excuse.kind is not Kind.SCALED_DOWN]
+    listed = {problem.subject for problem in (*comparison.worse, *comparison.still_unhealthy)}
     sections = {
         "Worse than before": _problem_lines(comparison.worse, excuses, most),
         "Still unhealthy, as before the run": _problem_lines(comparison.still_unhealthy, excuses, most),
         "Not compared": list(comparison.unread),
-        "Did not stop the run": list(_excuse_lines((one for one in excuses if one.subject not in listed), most)),
+        "Did not stop the run": list(
+            _excuse_lines((excuse for excuse in excuses if excuse.subject not in listed), most)
+        ),
     }
     if most is None:
         for label, problems in _not_worse(comparison).items():
@@ -89,7 +95,7 @@ def workload_sections(health: journal_event.Health | None, most: int | None = No
 def not_worse_line(health: journal_event.Health | None) -> str:
     """The summary's line about what has recovered or is still starting. Empty if there is nothing to say."""
     groups = _not_worse(comparison_of(health) or Comparison(compared=0))
-    names = {label: [one.subject for one in problems] for label, problems in groups.items() if problems}
+    names = {label: [problem.subject for problem in problems] for label, problems in groups.items() if problems}
     return visible(" ".join(f"{label}: {some_of(subjects, _NAMED)}." for label, subjects in names.items()))
 
 
@@ -111,24 +117,24 @@ def first_lines(lines: Sequence[str], most: int | None) -> list[str]:
 
 def _problem_lines(problems: Sequence[Problem], excuses: Iterable[Excuse], most: int | None) -> list[str]:
     """With a limit, a Node that is not Ready stands for the workloads that lack only its pods."""
-    beside = {one.subject: f"; {one.kind}: {one.evidence}" for one in excuses}
+    beside = {excuse.subject: f"; {excuse.kind}: {excuse.evidence}" for excuse in excuses}
     lines = []
-    for one in problems:
-        line = f"{one.subject} {one.problem}"
-        if most and one.not_ready_nodes:
+    for problem in problems:
+        line = f"{problem.subject} {problem.problem}"
+        if most and problem.not_ready_nodes:
             continue
-        if most and one.kind == "Node":
-            affected = [other.subject for other in problems if one.name in other.not_ready_nodes]
+        if most and problem.kind == "Node":
+            affected = [other.subject for other in problems if problem.name in other.not_ready_nodes]
             if affected:
                 line += f", which affects {some_of(affected, most)}"
-        lines.append(line + beside.get(one.subject, ""))
+        lines.append(line + beside.get(problem.subject, ""))
     return lines
 
 
 def _excuse_lines(excuses: Iterable[Excuse], most: int | None) -> Iterator[str]:
     """One line for each kind and evidence, with up to `most` subjects."""
     alike: dict[tuple[Kind, str], list[str]] = {}
-    for one in excuses:
-        alike.setdefault((one.kind, one.evidence), []).append(one.subject)
+    for excuse in excuses:
+        alike.setdefault((excuse.kind, excuse.evidence), []).append(excuse.subject)
     for (kind, evidence), subjects in alike.items():
         yield f"{kind}: {some_of(subjects, most or len(subjects))} ({evidence})"

@@ -16,15 +16,17 @@ def after_one_disruption(
 ) -> list[Regression]:
     """`disruptions`: when each drain or reboot began and ended. The pods of a failed Node have a cause of their own."""
     failures = [
-        (one.pod.failed_at, one)
-        for one in unrelated
-        if one.pod and one.pod.pod and not health.tally(Workload(NODE, one.pod.node)).unready
+        (regression.pod.failed_at, regression)
+        for regression in unrelated
+        if regression.pod and regression.pod.pod and not health.tally(Workload(NODE, regression.pod.node)).unready
     ]
     if len(failures) < _SEVERAL:
         return []
-    found: dict[tuple[Workload, str], Regression] = {}
+    coinciding: dict[tuple[Workload, str], Regression] = {}
     for began, ended in disruptions:
-        together = [one for failed_at, one in failures if int(began) <= failed_at <= ended + SETTLE_SECONDS]
-        if len({one.workload for one in together}) >= _SEVERAL:
-            found |= {one.key: one for one in together}
-    return list(found.values())
+        together = [
+            regression for failed_at, regression in failures if int(began) <= failed_at <= ended + SETTLE_SECONDS
+        ]
+        if len({regression.workload for regression in together}) >= _SEVERAL:
+            coinciding |= {regression.key: regression for regression in together}
+    return list(coinciding.values())

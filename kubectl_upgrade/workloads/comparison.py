@@ -63,7 +63,9 @@ def compare(before: Snapshot | None, after: Snapshot) -> Comparison:
     if before is None:
         current = [*_missing_replicas(after, after), *_on_nodes(after, after), *_not_started(after, after)]
         unhealthy = _problems(current, after, after)[_Section.STILL_UNHEALTHY]
-        unknown = (f"{one.subject}: it {one.problem}, and its earlier state is unknown" for one in unhealthy)
+        unknown = (
+            f"{problem.subject}: it {problem.problem}, and its earlier state is unknown" for problem in unhealthy
+        )
         return Comparison(compared=0, unread=(_NO_BEFORE, *sorted(unread), *unknown))
     unread |= {f"{part}: {why}" for part, why in before.unread.items() if part not in after.unread}
 
@@ -71,13 +73,13 @@ def compare(before: Snapshot | None, after: Snapshot) -> Comparison:
         return before.covers(subject) and after.covers(subject)
 
     rules = (_missing_replicas, _vanished, _on_nodes, _lost_capacity, _not_started, _no_longer_ready, _evictions)
-    found = [one for rule in rules for one in rule(before, after)]
+    findings = [finding for rule in rules for finding in rule(before, after)]
     if RESTARTS not in before.unread:
-        found += _restarts(before, after)
+        findings += _restarts(before, after)
     if FAILURES not in before.unread:
-        found += _failures(before, after)
-    problems = _problems((one for one in found if is_known(one.subject)), before, after)
-    with_pods = (one for one, state in after.states.items() if state.wanted and one[0] not in _WITHOUT_PODS)
+        findings += _failures(before, after)
+    problems = _problems((finding for finding in findings if is_known(finding.subject)), before, after)
+    with_pods = (subject for subject, state in after.states.items() if state.wanted and subject[0] not in _WITHOUT_PODS)
     return Comparison(
         compared=sum(map(is_known, with_pods)),
         worse=problems[_Section.WORSE],
@@ -238,8 +240,11 @@ def _restarts(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
         rebooted = pod.node in before.boots and before.boots[pod.node] != after.boots.get(pod.node)
         if rebooted and pod.only_at_boot:
             continue
-        counts = {one: one.restarts - before.restarts.get(one.key, 0) - rebooted for one in pod.containers}
-        may_recur = any(one.may_recur(count) for one, count in counts.items())
+        counts = {
+            container: container.restarts - before.restarts.get(container.key, 0) - rebooted
+            for container in pod.containers
+        }
+        may_recur = any(container.may_recur(count) for container, count in counts.items())
         # a long back-off allows few restarts during a run
         if pod.crash_looping or (may_recur and not pod.with_control_plane):
             failing[pod.subject] += 1
@@ -255,7 +260,7 @@ def _failures(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
     for subject, failures in after.failures.items():
         new = failures - before.failures.get(subject, frozenset())
         earlier, state = before.states.get(subject, State()), after.states.get(subject, State())
-        outcome = min((after.outcomes[one] for one in new), default=None)
+        outcome = min((after.outcomes[checksum] for checksum in new), default=None)
         is_first_retry = outcome is Outcome.RETRYING and not earlier.failing
         if state.failing and (new or earlier.failing) and not is_first_retry:
             never_recovered = earlier.failing and state.last_success in {0, earlier.last_success}
@@ -269,19 +274,19 @@ def _failures(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 def _problems(findings: Iterable[_Finding], before: Snapshot, after: Snapshot) -> dict[_Section, tuple[Problem, ...]]:
     """One for each subject. Among those of one rank, the one that has lost the most Ready pods comes first."""
     by_subject: dict[Subject, list[_Finding]] = {}
-    for one in findings:
-        by_subject.setdefault(one.subject, []).append(one)
+    for finding in findings:
+        by_subject.setdefault(finding.subject, []).append(finding)
     ranked = []
     for (kind, name), own in by_subject.items():
-        section = min(one.section for one in own)
-        decisive = [one for one in own if one.section is section]
-        rank = min(one.rank for one in decisive)
-        is_down = any(one.rank is _Rank.OUTAGE for one in own) and kind not in _WITHOUT_PODS
+        section = min(finding.section for finding in own)
+        decisive = [finding for finding in own if finding.section is section]
+        rank = min(finding.rank for finding in decisive)
+        is_down = any(finding.rank is _Rank.OUTAGE for finding in own) and kind not in _WITHOUT_PODS
         if kind in {"Node", "static pod"}:
             rank = _Rank.NODE_OR_CONTROL_PLANE
         nodes = decisive[0].not_ready_nodes if len(decisive) == 1 and section is _Section.WORSE else ()
         lost = (before.ready or {}).get((kind, name), 0) - after.states.get((kind, name), State()).ready
-        problem = Problem(kind, name, ", and ".join(one.text for one in own), is_down, nodes)
+        problem = Problem(kind, name, ", and ".join(finding.text for finding in own), is_down, nodes)
         ranked.append(((bool(nodes), rank, -max(lost, 0), kind, natural_sort_key(name)), section, problem))
     ranked.sort(key=lambda row: row[0])
     return {section: tuple(problem for _, its, problem in ranked if its is section) for section in _Section}

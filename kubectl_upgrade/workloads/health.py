@@ -178,10 +178,10 @@ class Health:
             live = [instance for instance in self.instances.get(workload, ()) if not instance.terminating]
             self.tallies[workload] = Tally(
                 live=live,
-                unready=[one for one in live if not one.ready],
-                uids=frozenset(one.uid for one in live),
+                unready=[pod for pod in live if not pod.ready],
+                uids=frozenset(pod.uid for pod in live),
                 revisions=_revisions(live),
-                newest=max((one.created for one in live), default=0),
+                newest=max((pod.created for pod in live), default=0),
             )
         return self.tallies[workload]
 
@@ -206,7 +206,7 @@ class Health:
         their newest template, and a drain would then spread one that is broken.
         """
         if workload.kind == DEPLOYMENT:
-            return _revisions(one for one in self.live(workload) if one.ready)
+            return _revisions(pod for pod in self.live(workload) if pod.ready)
         owner = self.owners.get(workload)
         return self.tally(workload).revisions | ({owner.update_revision} if owner and owner.update_revision else set())
 
@@ -235,9 +235,9 @@ class BaselineEntry:
     @classmethod
     def of(cls, workload: Workload, health: Health) -> BaselineEntry:
         """The entry of a workload in this state."""
-        ready = [one for one in health.live(workload) if one.ready]
+        ready = [pod for pod in health.live(workload) if pod.ready]
         if workload.is_per_node:
-            nodes, everywhere = frozenset(one.node for one in ready), len(ready) == len(health.live(workload))
+            nodes, everywhere = frozenset(pod.node for pod in ready), len(ready) == len(health.live(workload))
             return cls(nodes=nodes, everywhere=everywhere, revisions=health.guarded_revisions(workload))
         return cls(replicas=len(ready), revisions=health.guarded_revisions(workload))
 
@@ -279,8 +279,12 @@ class Baseline:
     @classmethod
     def of(cls, health: Health, now: float) -> Baseline:
         """The baseline of a cluster in this state. `now`: seconds since 1970."""
-        served = {one: BaselineEntry.of(one, health) for one in health.instances}
-        loops = {one: count for one in served if not one.is_per_node and (count := _crash_loops(health.tally(one)))}
+        served = {workload: BaselineEntry.of(workload, health) for workload in health.instances}
+        loops = {
+            workload: count
+            for workload in served
+            if not workload.is_per_node and (count := _crash_loops(health.tally(workload)))
+        }
         return cls(served=served, taken_at=now, crash_looping=loops)
 
     @property
@@ -290,24 +294,26 @@ class Baseline:
 
     def with_generations(self, owners: Mapping[Workload, Owner]) -> Baseline:
         """Remember the generations, which later tell an edit from a revision that only a new controller computes."""
-        return self.updated({one: replace(self.served[one], generation=owners[one].generation) for one in owners})
+        return self.updated(
+            {workload: replace(self.served[workload], generation=owners[workload].generation) for workload in owners}
+        )
 
     def with_improvements(self, health: Health) -> Baseline:
         """Also guard what has begun to serve since: new workloads, more replicas, and new templates that work."""
-        new = (one for one in health.instances if one not in self.served and _may_be_added(one))
-        entries = {**self.served, **{one: BaselineEntry() for one in new if health.tally(one).ready}}
-        return self.updated({one: self._improved(one, entry, health) for one, entry in entries.items()})
+        new = (workload for workload in health.instances if workload not in self.served and _may_be_added(workload))
+        entries = {**self.served, **{workload: BaselineEntry() for workload in new if health.tally(workload).ready}}
+        return self.updated({workload: self._improved(workload, entry, health) for workload, entry in entries.items()})
 
     def _improved(self, workload: Workload, served: BaselineEntry, health: Health) -> BaselineEntry:
         tally, entry = health.tally(workload), served
         if working := tally.revisions - served.revisions - _revisions(tally.unready):
             entry = replace(entry, revisions=served.revisions | working)
         if workload.is_per_node:
-            new = {one.node for one in tally.live if one.ready and one.node not in served.nodes}
+            new = {pod.node for pod in tally.live if pod.ready and pod.node not in served.nodes}
             new = {name for name in new if Workload(NODE, name) in self.served}
             return replace(entry, nodes=served.nodes | new) if new else entry
         # the new revision of an Argo Rollout may get no traffic, so its pods do not make up for those of the old one
-        added = sum(one.of_rollout and one.revision in working for one in tally.live)
+        added = sum(pod.of_rollout and pod.revision in working for pod in tally.live)
         replicas = max(
             served.replicas,
             tally.ready - self.unproven(workload, tally),
@@ -319,15 +325,15 @@ class Baseline:
         """The replacement of a crash-looping pod starts without restarts, so it looks healthy until it has crashed."""
         if workload not in self.crash_looping:
             return 0
-        new = sum(one.ready and one.created > self.taken_at for one in tally.live)
+        new = sum(pod.ready and pod.created > self.taken_at for pod in tally.live)
         return min(new, self.crash_looping[workload])
 
     def with_new_nodes(self, health: Health) -> Baseline:
         """Expect each DaemonSet that worked on all its nodes to work on those that have joined since, too."""
-        nodes = (one for one in health.instances if one.kind == NODE and one not in self.served)
-        new = {one.name for one in nodes if health.tally(one).ready}
+        nodes = (node for node in health.instances if node.kind == NODE and node not in self.served)
+        new = {node.name for node in nodes if health.tally(node).ready}
         entries = {
-            workload: replace(served, nodes=served.nodes | (new & {one.node for one in health.live(workload)}))
+            workload: replace(served, nodes=served.nodes | (new & {pod.node for pod in health.live(workload)}))
             for workload, served in self.served.items()
             if new and workload.kind == DAEMON_SET and served.everywhere
         }
@@ -341,8 +347,8 @@ class Baseline:
 
 def _crash_loops(tally: Tally) -> int:
     """Without the pods of a stuck rollout, which say nothing about the template that serves."""
-    working = {one.revision for one in tally.live if one.ready}
-    return sum(one.crash_looping and (one.revision in working or not working) for one in tally.unready)
+    working = {pod.revision for pod in tally.live if pod.ready}
+    return sum(pod.crash_looping and (pod.revision in working or not working) for pod in tally.unready)
 
 
 def _may_be_added(workload: Workload) -> bool:

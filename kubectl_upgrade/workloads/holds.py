@@ -90,8 +90,8 @@ def blocking_operator(mine: Collection[Pdb], theirs: Collection[Pdb]) -> Pdb | N
     """Of the PodDisruptionBudgets over two nodes' pods: one whose operator may not release either node while the other
     is cordoned. Longhorn does not count replicas on cordoned nodes, and Rook releases one failure domain at a time.
     """
-    pairs = ((one, other) for one in mine for other in theirs if one.shares_operator(other))
-    return next((one for one, other in pairs if not one.allowed or other.needs_all), None)
+    pairs = ((pdb, other) for pdb in mine for other in theirs if pdb.shares_operator(other))
+    return next((pdb for pdb, other in pairs if not pdb.allowed or other.needs_all), None)
 
 
 def may_wait_for_other_pods(pdb: Pdb, on_node: Collection[Pdb]) -> bool:

@@ -38,7 +38,7 @@ def node_health(raw: Json) -> NodeHealth:
     metadata, status = raw["metadata"], raw.get("status", {})
     name = metadata["name"]
     conditions: list[Json] = status.get("conditions") or []
-    condition: Json = next((one for one in conditions if one["type"] == "Ready"), {})
+    condition: Json = next((reported for reported in conditions if reported["type"] == "Ready"), {})
     ready = condition.get("status") == "True"
     reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
     # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
@@ -51,7 +51,7 @@ def node_health(raw: Json) -> NodeHealth:
         instances=(
             Replica(Workload(NODE, name), name, ready, reason, failed_at=0 if ready else transition_time(condition)),
             *(Replica(Workload(DEVICE, device), name, ready=True) for device in devices),
-            *(_pressure(name, one) for one in conditions if one["type"] in _CONDITIONS),
+            *(_pressure(name, condition) for condition in conditions if condition["type"] in _CONDITIONS),
         ),
         cordoned=bool(cordoned),
         cordoned_by=(metadata.get("annotations") or {}).get(CORDON_ANNOTATION, "") if cordoned else "",
@@ -83,7 +83,7 @@ def api_service(raw: Json) -> Replica | None:
     if not raw.get("spec", {}).get("service"):
         return None
     conditions = raw.get("status", {}).get("conditions") or []
-    available: Json = next((one for one in conditions if one["type"] == "Available"), {})
+    available: Json = next((condition for condition in conditions if condition["type"] == "Available"), {})
     return Replica(
         Workload(API_SERVICE, raw["metadata"]["name"]),
         "",

@@ -83,7 +83,7 @@ class _Drain:
     """an earlier apply has evicted some of the node's pods"""
     members: Collection[str]
     """uids of the pods whose workload has to keep a majority"""
-    found: dict[Workload, set[str]] = field(default_factory=dict)
+    ready_uids: dict[Workload, set[str]] = field(default_factory=dict)
     """uids of the Ready pods that it has found"""
     held: dict[str, Hold] = field(default_factory=dict)
     losses: dict[str, Loss] = field(default_factory=dict)
@@ -123,9 +123,9 @@ class LastReplicas:
         for workload in health.instances:
             if not workload.is_per_node:
                 count = self._counts.setdefault(workload, _Count())
-                count.most = max(count.most, sum(one.ready for one in health.live(workload)))
+                count.most = max(count.most, sum(pod.ready for pod in health.live(workload)))
                 count.serving, count.evicted_since = len(self._serving(workload, health)), 0
-                count.is_split = len({one.revision for one in health.live(workload) if one.of_rollout}) > 1
+                count.is_split = len({pod.revision for pod in health.live(workload) if pod.of_rollout}) > 1
                 count.counted_at = self.health.world.clock.monotonic()
 
     async def begin(self, node: str, pods: Sequence[Json], *, resumed: bool, members: Collection[str] = ()) -> None:
@@ -158,7 +158,7 @@ class LastReplicas:
     def give_up(self, node: str) -> None:
         """Let the pods that a drain has not evicted count as replicas again."""
         if drain := self._drains.pop(node, None):
-            self._claimed.difference_update(*drain.found.values())
+            self._claimed.difference_update(*drain.ready_uids.values())
 
     def is_ignored(self, name: str) -> bool:
         """Whether the operator accepts downtime of this workload (--ignore-workload)."""
@@ -168,7 +168,7 @@ class LastReplicas:
         drain, now, held = self._drains[node], self.health.world.clock.monotonic(), {}
         ready = [pod for pod in filter(None, map(replica, pods)) if pod.ready and pod.uid not in self._claimed]
         for pod in ready:
-            drain.found.setdefault(pod.workload, set()).add(pod.uid)
+            drain.ready_uids.setdefault(pod.workload, set()).add(pod.uid)
         for pod in ready:
             if now < drain.recount_at and pod.uid in drain.held:
                 hold: Hold | None = drain.held[pod.uid]
@@ -206,13 +206,13 @@ class LastReplicas:
         count, is_member = self._counts.setdefault(workload, _Count()), pod.uid in drain.members
         expected = max(count.most, self._before(workload))
         if is_split := count.is_split:
-            expected -= sum(one.ready and one.revision != pod.revision for one in health.live(workload))
+            expected -= sum(peer.ready and peer.revision != pod.revision for peer in health.live(workload))
             health = Health(
                 instances={
-                    workload: [one for one in health.instances.get(workload, ()) if one.revision == pod.revision]
+                    workload: [peer for peer in health.instances.get(workload, ()) if peer.revision == pod.revision]
                 }
             )
-        others, live = sum(one.uid != pod.uid for one in self._serving(workload, health)), health.live(workload)
+        others, live = sum(peer.uid != pod.uid for peer in self._serving(workload, health)), health.live(workload)
         if others >= max(1, majority(max(expected, len(live))) if is_member else 0):
             return None
         if len(live) < expected:
@@ -232,9 +232,9 @@ class LastReplicas:
                 )
             return None
         hold = self._explained(pod, drain, health, needed)
-        unready = [one for one in live if not one.ready]
+        unready = [peer for peer in live if not peer.ready]
         if not (
-            unready and all(one.unschedulable for one in unready) and await self._needs_node(pod, healthy - needed)
+            unready and all(peer.unschedulable for peer in unready) and await self._needs_node(pod, healthy - needed)
         ):
             drain.unschedulable_since.pop(workload, None)
             return hold
@@ -245,9 +245,9 @@ class LastReplicas:
 
     def _explained(self, pod: Replica, drain: _Drain, health: Health, needed: int) -> Hold:
         workload = pod.workload
-        unready = [one for one in health.live(workload) if not one.ready]
-        leaving = any(one.uid in self._claimed for one in health.instances.get(workload, ())) and not unready
-        other = min(unready, key=lambda one: one.pod, default=None)
+        unready = [peer for peer in health.live(workload) if not peer.ready]
+        leaving = any(peer.uid in self._claimed for peer in health.instances.get(workload, ())) and not unready
+        other = min(unready, key=lambda peer: peer.pod, default=None)
         why = "others are being evicted" if leaving else why_not_ready(workload, other, health)
         drain.awaited.pop(pod.uid, None)
         if other and not other.unschedulable:  # `why` already has the scheduler's message
@@ -279,7 +279,7 @@ class LastReplicas:
         count, now = self._counts[workload], self.health.world.clock.monotonic()
         if workload in health.owners or count.evicted_at is None:
             return health.replicas_wanted(workload)
-        if any(one.uid in self._claimed for one in health.instances.get(workload, ())):
+        if any(pod.uid in self._claimed for pod in health.instances.get(workload, ())):
             count.evicted_at = now
         return count.most if now - count.evicted_at < _RECREATE_SECONDS else health.replicas_wanted(workload)
 
@@ -288,7 +288,7 @@ class LastReplicas:
         many replicas the workload can do without.
         """
         drain = self._drains[pod.node]
-        if not drain.resumed and len(drain.found[pod.workload]) <= spare:
+        if not drain.resumed and len(drain.ready_uids[pod.workload]) <= spare:
             return False
         return not await self._follows_other_drain(pod.node)
 
@@ -306,7 +306,9 @@ class LastReplicas:
     async def _pods_of(self, workload: Workload) -> Health | None:
         """On a slow API server, this waits for its turn to list. It never falls back on an older list."""
         clock = self.health.world.clock
-        self._listed = {key: one for key, one in self._listed.items() if clock.monotonic() - one[0] < _SHARE_SECONDS}
+        self._listed = {
+            key: listed for key, listed in self._listed.items() if clock.monotonic() - listed[0] < _SHARE_SECONDS
+        }
         if workload not in self._listed:
             health = await self._pods.fresh([workload])
             self._listed |= dict.fromkeys(health.instances if health else [workload], (clock.monotonic(), health))
@@ -315,7 +317,7 @@ class LastReplicas:
         return self._listed[workload][1]
 
     def _serving(self, workload: Workload, health: Health) -> list[Replica]:
-        return [one for one in health.live(workload) if one.ready and one.uid not in self._claimed]
+        return [pod for pod in health.live(workload) if pod.ready and pod.uid not in self._claimed]
 
     def _untried_revisions(self, workload: Workload, health: Health) -> frozenset[str]:
         """The templates of somebody else's rollout, whose pods may never become Ready."""

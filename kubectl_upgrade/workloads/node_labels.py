@@ -35,7 +35,7 @@ async def _is_needed(cluster: Cluster, record: NodeRecord, state: NodeState, key
     # An operator may have a DaemonSet for each value, such as a driver for each kernel. Without such a successor, the
     # template has to be read, because a DaemonSet deletes its pod from a node that it no longer selects.
     has_successor = any(identity(pod)[0].kind == DAEMON_SET and _selects_only(pod, key, new, old) for pod in here)
-    daemon_sets = {one for one in record.baseline.served if one.kind == DAEMON_SET and not has_successor}
+    daemon_sets = {workload for workload in record.baseline.served if workload.kind == DAEMON_SET and not has_successor}
 
     def pod_needs(obj: Json) -> bool:
         return identity(obj)[0] in moved and _selects_only(obj, key, old, new)
@@ -47,10 +47,10 @@ async def _is_needed(cluster: Cluster, record: NodeRecord, state: NodeState, key
         ("/apis/apps/v1", "daemonsets", daemon_sets, daemon_set_needs, ""),
         ("/api/v1", "pods", moved, pod_needs, UNFINISHED),
     ):
-        for namespace in sorted({one.namespace for one in workloads}):
+        for namespace in sorted({workload.namespace for workload in workloads}):
             listed = cluster.list_mapped(f"{api}/namespaces/{namespace}/{resource}", needs, fields=fields)
-            found = await unless_forbidden(listed, f"list {resource}")
-            if isinstance(found, Unknown) or any(found):
+            needed = await unless_forbidden(listed, f"list {resource}")
+            if isinstance(needed, Unknown) or any(needed):
                 return True
     return False
 
@@ -59,7 +59,7 @@ def _selects_only(pod: Json, key: str, value: str | None, other: str | None) -> 
     """Whether a pod or template accepts this value of the label, but not the other one. None is a missing label."""
     choices = [values for name, values in selected_labels(pod["spec"]) if name == key]
 
-    def accepts(one: str | None) -> bool:
-        return one is not None and any(not values or one in values for values in choices)
+    def accepts(candidate: str | None) -> bool:
+        return candidate is not None and any(not values or candidate in values for values in choices)
 
     return accepts(value) and not accepts(other)

@@ -140,9 +140,9 @@ def blocking_taints(node: Json) -> dict[str, str]:
     """The effect of each taint that keeps pods off a Node."""
     taints = node.get("spec", {}).get("taints") or ()
     return {
-        one["key"]: one["effect"]
-        for one in taints
-        if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS
+        taint["key"]: taint["effect"]
+        for taint in taints
+        if taint["effect"] != "PreferNoSchedule" and taint["key"] not in HARMLESS_TAINTS
     }
 
 
@@ -155,7 +155,7 @@ def _was_killed(status: Json) -> bool:
     """A pod that fails by itself has no `status.reason`, unless it has exceeded its deadline or its storage limit."""
     reason = status.get("reason", "")
     # only evictions because of the node's pressure set this condition
-    is_disrupted = any(one["type"] == "DisruptionTarget" for one in status.get("conditions") or ())
+    is_disrupted = any(condition["type"] == "DisruptionTarget" for condition in status.get("conditions") or ())
     exceeded_limit = reason == "Evicted" and not (is_disrupted or status.get("message", "").startswith(_REJECTED))
     return status.get("phase") == "Failed" and reason not in {"", "DeadlineExceeded"} and not exceeded_limit
 
@@ -182,5 +182,9 @@ def selected_labels(spec: Json) -> Iterator[tuple[str, Sequence[str]]]:
     yield from ((key, (value,)) for key, value in (spec.get("nodeSelector") or {}).items())
     affinity = (spec.get("affinity") or {}).get("nodeAffinity") or {}
     for term in (affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or {}).get("nodeSelectorTerms") or ():
-        required = (one for one in term.get("matchExpressions") or () if one["operator"] in {"In", "Exists"})
-        yield from ((one["key"], one.get("values") or ()) for one in required)
+        required = (
+            expression
+            for expression in term.get("matchExpressions") or ()
+            if expression["operator"] in {"In", "Exists"}
+        )
+        yield from ((expression["key"], expression.get("values") or ()) for expression in required)

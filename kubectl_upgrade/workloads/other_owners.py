@@ -38,30 +38,30 @@ class OtherOwners:
 
     async def record(self, workload: Workload, api_version: str) -> CustomOwner | None:
         """None if the owner is no custom resource, or is being deleted."""
-        found = await self.get(workload, api_version)
-        if found is None:
+        owner = await self.get(workload, api_version)
+        if owner is None:
             return None
-        return CustomOwner(api_version, None if isinstance(found, Unknown) else found["metadata"].get("generation"))
+        return CustomOwner(api_version, None if isinstance(owner, Unknown) else owner["metadata"].get("generation"))
 
     async def replicas_wanted(self, workload: Workload, before: CustomOwner, replicas: int) -> int:
         """How many of its former `replicas` the owner wants. If it states no number, an edit may lower it."""
-        found = await self.get(workload, before.api_version)
-        if isinstance(found, Unknown):  # its conversion webhook may be among the evicted pods
+        owner = await self.get(workload, before.api_version)
+        if isinstance(owner, Unknown):  # its conversion webhook may be among the evicted pods
             return replicas
-        if found is None:
+        if owner is None:
             return 0
         # a rollout may have had a surge pod when the replicas were counted
-        if (stated := stated_replicas(found)) is not None:
+        if (stated := stated_replicas(owner)) is not None:
             return min(replicas, stated)
-        return replicas if found["metadata"].get("generation") == before.generation else 0
+        return replicas if owner["metadata"].get("generation") == before.generation else 0
 
     async def job_state(self, job: Workload) -> JobState:
         """Whether the Job still creates pods. One that is suspended or deleted counts as ended."""
         path, name = f"/apis/batch/v1/namespaces/{job.namespace}/jobs", job.name.partition("/")[2]
-        found = await unless_forbidden(self.cluster.list(path, fields=f"metadata.name={name}"), "list jobs.batch")
-        if isinstance(found, Unknown):
+        jobs = await unless_forbidden(self.cluster.list(path, fields=f"metadata.name={name}"), "list jobs.batch")
+        if isinstance(jobs, Unknown):
             return "unreadable"
-        return _state(found[0]) if found else "ended"
+        return _state(jobs[0]) if jobs else "ended"
 
     async def get(self, workload: Workload, api_version: str) -> Maybe[Json] | None:
         """The custom resource. None if there is none, or it is being deleted."""
@@ -78,8 +78,8 @@ class OtherOwners:
             if resource["kind"] == kind and _NAME.fullmatch(resource["name"]):
                 scope = f"namespaces/{workload.namespace}/" if resource["namespaced"] else ""
                 path = f"/apis/{api_version}/{scope}{resource['name']}/{name}"
-                found = await if_there(self.cluster.get(path), f"get {resource['name']}")
-                return None if isinstance(found, dict) and found["metadata"].get("deletionTimestamp") else found
+                owner = await if_there(self.cluster.get(path), f"get {resource['name']}")
+                return None if isinstance(owner, dict) and owner["metadata"].get("deletionTimestamp") else owner
         return None
 
 
@@ -96,7 +96,7 @@ def stated_replicas(resource: Json) -> int | None:
 
 def _state(job: Json) -> JobState:
     spec, conditions = job["spec"], job.get("status", {}).get("conditions") or ()
-    true = {one["type"] for one in conditions if one["status"] == "True"}
+    true = {condition["type"] for condition in conditions if condition["status"] == "True"}
     if true & {"Failed", "FailureTarget"}:
         return "failed"
     is_stopped = spec.get("suspend") or spec.get("parallelism") == 0 or job["metadata"].get("deletionTimestamp")

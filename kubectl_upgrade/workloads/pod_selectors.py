@@ -35,22 +35,24 @@ class PodSelectors:
 
     def unknown(self, workloads: Collection[Workload]) -> list[Workload]:
         """Those whose owners are worth reading."""
-        return [one for one in workloads if one not in self._labels and self._is_large(one.namespace)]
+        return [
+            workload for workload in workloads if workload not in self._labels and self._is_large(workload.namespace)
+        ]
 
     def covering(self, namespace: str, workloads: Collection[Workload]) -> dict[str, list[Workload]]:
         """Selectors, each with the workloads all of whose pods it matches. Empty if the namespace has to be listed."""
         by_keys: defaultdict[tuple[str, ...], list[Workload]] = defaultdict(list)
-        labels = {one: self._labels.get(one, {}) for one in workloads}
+        labels = {workload: self._labels.get(workload, {}) for workload in workloads}
         common = set.intersection(*map(set, labels.values()))
         for workload in workloads:
             by_keys[tuple(sorted(common or labels[workload]))].append(workload)
         if not self._is_large(namespace) or () in by_keys or len(by_keys) > _MOST_SELECTORS:
             return {}
-        found = {
-            ",".join(f"{key} in ({','.join(sorted({labels[one][key] for one in group}))})" for key in keys): group
+        selectors = {
+            ",".join(f"{key} in ({','.join(sorted({labels[member][key] for member in group}))})" for key in keys): group
             for keys, group in by_keys.items()
         }
-        return found if max(map(len, found)) <= _LONGEST_SELECTOR else {}
+        return selectors if max(map(len, selectors)) <= _LONGEST_SELECTOR else {}
 
     def _is_large(self, namespace: str) -> bool:
         return self._pods.get(namespace, 0) > _FEW_PODS

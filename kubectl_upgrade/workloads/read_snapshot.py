@@ -98,41 +98,43 @@ class _Reader:
         nodes = await self.health.world.cluster.list_mapped("/api/v1/nodes", _node, shape=NodeHealthShape)
         pods = await self._list("/api/v1/pods", partial(read_pod, self.now), SnapshotPodShape, PODS)
         jobs = await self._list("/apis/batch/v1/jobs", read_job, JobShape, JOB, CRON_JOB)
-        serving = [one for one in pods if not (one.completes or one.has_finished)]
-        joining = {one.name for one in nodes if self.now - one.created < _JOIN_SECONDS} - before.boots.keys()
+        serving = [pod for pod in pods if not (pod.completes or pod.has_finished)]
+        joining = {node.name for node in nodes if self.now - node.created < _JOIN_SECONDS} - before.boots.keys()
         if not before.boots:
             joining = set()
 
-        await self._count_pods([one for one in serving if not one.replica.workload.is_per_node], before)
+        await self._count_pods([pod for pod in serving if not pod.replica.workload.is_per_node], before)
         await self._count_daemon_sets(serving, joining)
         await self._forget_deleted_namespaces()
         ready = {subject: state.ready for subject, state in self.states.items() if state.ready}
         services = await self._list(API_SERVICES, api_service, dict, API_SERVICE)
-        own = [one for node in nodes if node.name not in joining for one in node.instances]
-        for one in (*services, *(one for one in own if one.workload.kind == NODE)):
-            self.states[one.workload] = State(wanted=1, ready=int(one.ready), reason=one.reason)
+        own = [instance for node in nodes if node.name not in joining for instance in node.instances]
+        for instance in (*services, *(instance for instance in own if instance.workload.kind == NODE)):
+            self.states[instance.workload] = State(wanted=1, ready=int(instance.ready), reason=instance.reason)
         self.states |= cron_job_states(jobs)
         failed = list(failures(pods, jobs, before.taken or inf, self.now))
         stuck, slow = not_started(pods, jobs, self.now)
         once = {checksum(pod.replica.uid): pod for pod in pods if pod.runs_once and not pod.replica.terminating}
 
-        static = [one.replica for one in serving if one.replica.workload.kind == STATIC_POD]
+        static = [pod.replica for pod in serving if pod.replica.workload.kind == STATIC_POD]
         if PODS not in self.unread:
             for subject, names in before.present.items():
                 self.health.static_pods.expect(Workload(*subject), names)
             own = await self.health.static_pods.corrected([*own, *static])
-        on_nodes = [one for one in (*own, *await self._drivers()) if one.workload.kind != NODE]
+        on_nodes = [instance for instance in (*own, *await self._drivers()) if instance.workload.kind != NODE]
         return Snapshot(
             taken=self.now,
             states=self.states,
             ready=ready,
-            boots={one.name: one.boot for one in nodes if one.name not in joining},
-            present=_nodes_of(one for one in on_nodes if one.ready and one.workload.kind != CONDITION),
-            faulty=_nodes_of(one for one in on_nodes if not one.ready),
-            restarts={one.key: one.restarts for pod in pods for one in pod.exits},
+            boots={node.name: node.boot for node in nodes if node.name not in joining},
+            present=_nodes_of(
+                instance for instance in on_nodes if instance.ready and instance.workload.kind != CONDITION
+            ),
+            faulty=_nodes_of(instance for instance in on_nodes if not instance.ready),
+            restarts={container.key: container.restarts for pod in pods for container in pod.exits},
             restarted=_restarted(pods, jobs, nodes, before),
-            failures=_grouped((one.workload, one.checksum) for one in failed),
-            outcomes={one.checksum: one.outcome for one in failed},
+            failures=_grouped((failure.workload, failure.checksum) for failure in failed),
+            outcomes={failure.checksum: failure.outcome for failure in failed},
             evictions=_evictions(pods, self.now),
             stuck=stuck,
             slow=slow,
@@ -140,15 +142,15 @@ class _Reader:
             unready_once={key: (pod.replica.workload, pod.name) for key, pod in once.items() if not pod.replica.ready},
             placements=self.placements,
             devices=_devices(nodes),
-            untainted=frozenset(one.name for one in nodes if not one.taints),
-            taints=_grouped((key, one.name) for one in nodes for key in one.taints),
+            untainted=frozenset(node.name for node in nodes if not node.taints),
+            taints=_grouped((key, node.name) for node in nodes for key in node.taints),
             unread=self.unread,
         )
 
     async def _count_pods(self, pods: Sequence[Pod], before: Snapshot) -> None:
         """All workloads whose replicas may run anywhere."""
         live = _by_workload(pods)
-        versions = {one.replica.workload: one.api_version for one in pods}
+        versions = {pod.replica.workload: pod.api_version for pod in pods}
         wanted = await self._wanted_replicas()
         for workload in wanted.keys() | live.keys():
             if workload.kind in OWNER_RESOURCES:
@@ -157,7 +159,7 @@ class _Reader:
                 state = self._state(len(live[workload]), live[workload])
                 self.states[workload] = state._replace(api_version=versions[workload])
             if workload.kind == POD:
-                self.placements[workload] = Placement(0, frozenset(one.replica.node for one in live[workload]))
+                self.placements[workload] = Placement(0, frozenset(pod.replica.node for pod in live[workload]))
         owners = OtherOwners(self.health.world.cluster)
         for subject, earlier in before.states.items():
             if earlier.api_version and self.states.get(subject, State()).wanted < earlier.wanted:
@@ -179,24 +181,24 @@ class _Reader:
         return wanted
 
     async def _ask_operator(self, owners: OtherOwners, workload: Workload, api_version: str) -> None:
-        found = await owners.get(workload, api_version)
-        if found is None:
+        owner = await owners.get(workload, api_version)
+        if owner is None:
             return
-        if isinstance(found, Unknown) or (replicas := stated_replicas(found)) is None:
+        if isinstance(owner, Unknown) or (replicas := stated_replicas(owner)) is None:
             self.unread[str(workload)] = "it has fewer pods, and only its operator knows how many it needs"
         else:
             self.states[workload] = self.states.get(workload, State())._replace(wanted=replicas)
 
     async def _count_daemon_sets(self, pods: Iterable[Pod], joining: set[str]) -> None:
-        live = _by_workload(one for one in pods if one.replica.workload.kind == DAEMON_SET)
+        live = _by_workload(pod for pod in pods if pod.replica.workload.kind == DAEMON_SET)
         daemon_sets = await self._list("/apis/apps/v1/daemonsets", _daemon_set, OwnerShape, DAEMON_SET)
         for workload, desired, revision in daemon_sets:
             own = live[workload]
             due = [
-                one for one in own if one.replica.node not in joining or one.replica.ready or one.replica.crash_looping
+                pod for pod in own if pod.replica.node not in joining or pod.replica.ready or pod.replica.crash_looping
             ]
             self.states[workload] = self._state(desired - (len(own) - len(due)), due)
-            self.placements[workload] = Placement(revision, frozenset(one.replica.node for one in own))
+            self.placements[workload] = Placement(revision, frozenset(pod.replica.node for pod in own))
 
     async def _forget_deleted_namespaces(self) -> None:
         """A namespace that is being deleted loses its pods first, and their controllers later."""
@@ -207,19 +209,23 @@ class _Reader:
                 del self.states[workload]
 
     def _state(self, wanted: int, live: Sequence[Pod]) -> State:
-        unready = [one.replica for one in live if not one.replica.ready]
+        unready = [pod.replica for pod in live if not pod.replica.ready]
         return State(
             wanted=wanted,
             ready=len(live) - len(unready),
             restarting=sum(map(self._keeps_restarting, live)),
-            reason=min((one.reason for one in unready), default=""),
+            reason=min((pod.reason for pod in unready), default=""),
             starting=count_starting(live, self.now) if unready else 0,
-            unready_on=tuple(one.node for one in unready),
+            unready_on=tuple(pod.node for pod in unready),
         )
 
     def _keeps_restarting(self, pod: Pod) -> bool:
         is_recent = self.now - pod.replica.crashed_at < STABLE_SECONDS
-        return pod.is_crashing or is_recent or any(one.last_at and one.may_recur(one.restarts) for one in pod.exits)
+        return (
+            pod.is_crashing
+            or is_recent
+            or any(container.last_at and container.may_recur(container.restarts) for container in pod.exits)
+        )
 
     async def _drivers(self) -> list[Replica]:
         csi = await self._list(CSI_NODES, csi_drivers, dict, CSI_DRIVER)
@@ -240,17 +246,17 @@ class _Reader:
 
 
 def _restarted(pods: Sequence[Pod], jobs: Iterable[Job], nodes: Iterable[_Node], before: Snapshot) -> list[Restarted]:
-    cron_jobs = {one.job: one.workload for one in jobs}
-    booted = {one.name: one.ready_since + _BOOT_SECONDS for one in nodes}
+    cron_jobs = {job.job: job.workload for job in jobs}
+    booted = {node.name: node.ready_since + _BOOT_SECONDS for node in nodes}
     outages = list(_api_starts(pods, before))
-    found = []
+    restarted_pods = []
     for pod in pods:
         replica = pod.replica
         if not pod.exits or replica.terminating or pod.has_finished:
             continue
-        last_exit = max(one.last_at for one in pod.exits)
+        last_exit = max(container.last_at for container in pod.exits)
         # Static pods exit each time that etcd or an API server restarts. They count once they have exited twice since.
-        previous_exit = max(one.last_at - (one.ran_seconds or 0) for one in pod.exits)
+        previous_exit = max(container.last_at - (container.ran_seconds or 0) for container in pod.exits)
         is_expected = previous_exit < max([replica.created, *outages]) + _OUTAGE_SECONDS
         if replica.workload.kind == STATIC_POD and is_expected and not replica.crash_looping:
             continue
@@ -262,8 +268,8 @@ def _restarted(pods: Sequence[Pod], jobs: Iterable[Job], nodes: Iterable[_Node],
             with_control_plane=any(abs(last_exit - at) < _OUTAGE_SECONDS for at in outages),
             crash_looping=pod.is_crashing,
         )
-        found.append(restarted)
-    return found
+        restarted_pods.append(restarted)
+    return restarted_pods
 
 
 def _api_starts(pods: Iterable[Pod], before: Snapshot) -> Iterator[float]:
@@ -271,36 +277,36 @@ def _api_starts(pods: Iterable[Pod], before: Snapshot) -> Iterator[float]:
     for pod in pods:
         if pod.replica.workload in _API_PODS:
             yield pod.replica.created
-            for one in pod.exits:
-                if one.last_at and one.restarts - before.restarts.get(one.key, 0) < REPEATED:
-                    yield one.last_at
+            for container in pod.exits:
+                if container.last_at and container.restarts - before.restarts.get(container.key, 0) < REPEATED:
+                    yield container.last_at
 
 
 def _evictions(pods: Sequence[Pod], now: float) -> dict[Subject, list[float]]:
     """If a pod does not say when it was evicted, the creation of the workload's next pod does."""
-    affected = {one.replica.workload for one in pods if one.was_evicted}
-    found: dict[Subject, list[float]] = {}
-    for workload, own in _by_workload(one for one in pods if one.replica.workload in affected).items():
-        created = sorted(one.replica.created for one in own)
+    affected = {pod.replica.workload for pod in pods if pod.was_evicted}
+    times: dict[Subject, list[float]] = {}
+    for workload, own in _by_workload(pod for pod in pods if pod.replica.workload in affected).items():
+        created = sorted(pod.replica.created for pod in own)
         following = [*created, now]
-        evicted = (one for one in own if one.was_evicted and not one.completes)
-        found[workload] = sorted(one.ended or following[bisect_right(created, one.replica.created)] for one in evicted)
-    return found
+        evicted = (pod for pod in own if pod.was_evicted and not pod.completes)
+        times[workload] = sorted(pod.ended or following[bisect_right(created, pod.replica.created)] for pod in evicted)
+    return times
 
 
 def _devices(nodes: Iterable[_Node]) -> dict[str, dict[str, float]]:
-    found: dict[str, dict[str, float]] = {}
+    amounts: dict[str, dict[str, float]] = {}
     for node in nodes:
         for device, amount in node.devices.items():
-            found.setdefault(device, {})[node.name] = amount
-    return found
+            amounts.setdefault(device, {})[node.name] = amount
+    return amounts
 
 
 def _node(raw: Json) -> _Node:
     status = raw.get("status", {})
-    ready: Json = next((one for one in status.get("conditions") or () if one["type"] == "Ready"), {})
+    ready: Json = next((condition for condition in status.get("conditions") or () if condition["type"] == "Ready"), {})
     instances = node_health(raw).instances
-    devices = {one.workload.name for one in instances if one.workload.kind == DEVICE}
+    devices = {instance.workload.name for instance in instances if instance.workload.kind == DEVICE}
     amounts = allocatable_of(raw).items()
     return _Node(
         name=raw["metadata"]["name"],
@@ -337,19 +343,19 @@ def _daemon_set(raw: Json) -> tuple[Workload, int, int] | None:
 
 def _by_workload(pods: Iterable[Pod]) -> defaultdict[Workload, list[Pod]]:
     """Without the pods that are being deleted."""
-    found = defaultdict(list)
-    for one in pods:
-        if not one.replica.terminating:
-            found[one.replica.workload].append(one)
-    return found
+    by_workload = defaultdict(list)
+    for pod in pods:
+        if not pod.replica.terminating:
+            by_workload[pod.replica.workload].append(pod)
+    return by_workload
 
 
 def _nodes_of(instances: Iterable[Replica]) -> dict[Subject, frozenset[str]]:
-    return _grouped((one.workload, one.node) for one in instances if not one.terminating)
+    return _grouped((instance.workload, instance.node) for instance in instances if not instance.terminating)
 
 
 def _grouped(pairs: Iterable[tuple[K, T]]) -> dict[K, frozenset[T]]:
-    found = defaultdict(set)
+    groups = defaultdict(set)
     for key, value in pairs:
-        found[key].add(value)
-    return {key: frozenset(values) for key, values in found.items()}
+        groups[key].add(value)
+    return {key: frozenset(values) for key, values in groups.items()}

@@ -120,7 +120,7 @@ class Regression:
 
 def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Regression]:
     """Every workload that is less healthy than before, including those that have an excuse."""
-    nodes = {one.node: one.ready for workload, (one, *_) in health.instances.items() if workload.kind == NODE}
+    nodes = {node.node: node.ready for workload, (node, *_) in health.instances.items() if workload.kind == NODE}
     down = {name for name, ready in nodes.items() if not ready}
     left_out = scope.in_progress | (down & scope.may_be_down)
     judged = nodes.keys() - left_out - (health.in_process - scope.only_prepared if scope.between_nodes else frozenset())
@@ -132,27 +132,27 @@ def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Re
         if workload.is_per_node:
             among = judged if workload.kind == NODE else judged_and_up
             yield from _on_nodes(workload, replace(served, nodes=served.nodes & among), health, scope)
-        elif workload not in scope.moving and (found := lost_replicas(workload, served, health, scope, left_out)):
-            yield found
+        elif workload not in scope.moving and (regression := lost_replicas(workload, served, health, scope, left_out)):
+            yield regression
 
 
-def is_widespread(found: Collection[Regression], baseline: Baseline) -> bool:
+def is_widespread(failures: Collection[Regression], baseline: Baseline) -> bool:
     """Whether so many workloads of several namespaces, or so many nodes, have failed that the run must not continue."""
 
     def many(count: int, total: int) -> bool:
         return count >= _WIDESPREAD_COUNT and count > _WIDESPREAD_SHARE * total
 
-    replicated = {one.workload for one in found if not one.node}
+    replicated = {failure.workload for failure in failures if not failure.node}
     kinds = Counter(workload.kind if workload.is_per_node else "" for workload in baseline.healthy)
     in_namespaces = len({workload.namespace for workload in replicated}) > 1 and many(len(replicated), kinds[""])
-    return in_namespaces or many(len({one.node for one in found if one.node}), kinds[NODE])
+    return in_namespaces or many(len({failure.node for failure in failures if failure.node}), kinds[NODE])
 
 
 def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> Iterator[Regression]:
     live = health.live(workload)
-    serving = {one.node for one in live if one.ready or (scope.between_nodes and one.starting)}
-    unready = {one.node: one for one in live if one.node not in serving}
-    terminating = {one.node: one for one in health.instances.get(workload, ()) if one.terminating}
+    serving = {pod.node for pod in live if pod.ready or (scope.between_nodes and pod.starting)}
+    unready = {pod.node: pod for pod in live if pod.node not in serving}
+    terminating = {pod.node: pod for pod in health.instances.get(workload, ()) if pod.terminating}
     untried = untried_revisions(workload, served, health, scope) if unready else frozenset()
     for node in sorted(served.nodes - serving):
         # a DaemonSet counts a terminating pod as scheduled, so its status cannot tell yet whether it wants another
@@ -192,29 +192,29 @@ def lost_replicas(
     """The replicas that a workload has lost and still wants. Pods on the nodes in `left_out` count as Ready."""
     tally, desired = health.tally(workload), health.replicas_wanted(workload)
     wanted = min(served.replicas, desired)
-    unready = [one for one in tally.unready if one.node not in left_out]
+    unready = [pod for pod in tally.unready if pod.node not in left_out]
     ready = len(tally.live) - len(unready)
     missing = wanted - ready
     if missing <= 0:
         return None
     # a StatefulSet creates a pod only when the old one is gone, and those before it are Ready
-    if not unready and any(one.node in left_out for one in health.instances.get(workload, ()) if not one.ready):
+    if not unready and any(pod.node in left_out for pod in health.instances.get(workload, ()) if not pod.ready):
         return None
     untried = untried_revisions(workload, served, health, scope)
     unexplained = max(min(wanted, replicas_outside(workload, untried, health)) - ready, 0) if untried else missing
-    failed, moved_after = [one for one in unready if one.revision not in untried], served.moved_after
+    failed, moved_after = [pod for pod in unready if pod.revision not in untried], served.moved_after
     suspects = [
-        one
-        for one in failed
-        if scope.covers(workload, one.node, one)
-        or (served.is_replacement(one) and not scope.fails_before_rollback(one))
+        pod
+        for pod in failed
+        if scope.covers(workload, pod.node, pod)
+        or (served.is_replacement(pod) and not scope.fails_before_rollback(pod))
     ]
     not_created = max(desired - len(tally.live), 0) if moved_after is not None or scope.covers(workload, "") else 0
-    suspect_uids = frozenset(one.uid for one in suspects)
-    others = [one for one in failed if one.uid not in suspect_uids]
+    suspect_uids = frozenset(pod.uid for pod in suspects)
+    others = [pod for pod in failed if pod.uid not in suspect_uids]
     excused = unrelated_replicas(workload, served, tally.live, others, scope)
     ours = max(min(unexplained - excused, len(suspects) + not_created), 0)
-    pod = min(suspects or unready, key=lambda one: one.pod, default=None)
+    pod = min(suspects or unready, key=lambda instance: instance.pod, default=None)
     is_service = workload.kind == API_SERVICE
     unrelated_pods = others if ours else failed
     return Regression(
@@ -229,10 +229,10 @@ def lost_replicas(
         reason=unready[0].reason if is_service else why_not_ready(workload, pod, health),
         pod=pod,
         suspects=suspect_uids,
-        unrelated_pods=frozenset(one.uid for one in unrelated_pods),
+        unrelated_pods=frozenset(pod.uid for pod in unrelated_pods),
         provisional=provisional_replicas(served, tally.live, others, scope),
         lacks_pods=not_created > 0,
-        terminates_at=max((one.terminates_at for one in health.instances.get(workload, ())), default=0)
+        terminates_at=max((pod.terminates_at for pod in health.instances.get(workload, ())), default=0)
         if not_created
         else 0,
     )

@@ -141,7 +141,7 @@ def is_between_crashes(pod: Json, now: float) -> bool:
 def _failed_at(pod: Json, crashes: Iterable[_Crash]) -> float:
     """A container without a readiness probe is Ready whenever it runs, so each crash renews the pod's condition."""
     changed = transition_time(_condition(pod, "Ready") or _condition(pod, "PodScheduled"))
-    return min(filter(None, (changed, *(max(one.first_at, created_at(pod)) for one in crashes))), default=0)
+    return min(filter(None, (changed, *(max(crash.first_at, created_at(pod)) for crash in crashes))), default=0)
 
 
 def created_at(pod: Json) -> float:
@@ -161,9 +161,9 @@ def epoch_seconds(timestamp: str | None) -> float:
 
 def _is_crash_looping(pod: Json, crashes: Iterable[_Crash], now: float) -> bool:
     return any(crash.may_recur(now) for crash in crashes) or any(
-        one.get("restartCount", 0) >= _RESTARTS
-        and one.get("state", {}).get("waiting", {}).get("reason") == "CrashLoopBackOff"
-        for one in container_statuses(pod)
+        status.get("restartCount", 0) >= _RESTARTS
+        and status.get("state", {}).get("waiting", {}).get("reason") == "CrashLoopBackOff"
+        for status in container_statuses(pod)
     )
 
 
@@ -196,7 +196,7 @@ def reason_of(pod: Json) -> str:
     """Why a pod is not Ready, as its status says."""
     if pod["metadata"].get("deletionTimestamp"):
         return "Terminating"
-    waiting = [found for one in container_statuses(pod) if (found := one.get("state", {}).get("waiting"))]
+    waiting = [state for status in container_statuses(pod) if (state := status.get("state", {}).get("waiting"))]
     # containers that wait for a failing init container say less than that one
     causes = (*waiting, _condition(pod, "PodScheduled"), _condition(pod, "Ready"))
     return next(filter(None, map(reason_and_message, causes)), pod.get("status", {}).get("phase", "Pending"))
@@ -215,13 +215,15 @@ def container_statuses(pod: Json) -> list[Json]:
 
 
 def _condition(obj: Json, kind: str) -> Json:
-    return next((one for one in obj.get("status", {}).get("conditions") or [] if one["type"] == kind), {})
+    return next(
+        (condition for condition in obj.get("status", {}).get("conditions") or [] if condition["type"] == kind), {}
+    )
 
 
 def _is_starting_component(pod: Json) -> bool:
     component = (pod["metadata"].get("labels") or {}).get("component")
     containers = pod.get("status", {}).get("containerStatuses") or []
-    running = bool(containers) and all("running" in one.get("state", {}) for one in containers)
+    running = bool(containers) and all("running" in container.get("state", {}) for container in containers)
     return running and component in {"etcd", *CONTROL_PLANE_COMPONENTS}
 
 

@@ -23,9 +23,12 @@ async def read_running_images(cluster: Cluster) -> Maybe[tuple[RunningImage, ...
 
 async def _read(cluster: Cluster) -> tuple[RunningImage, ...]:
     lists = await asyncio.gather(
-        *(cluster.list_mapped(f"/apis/apps/v1/{one}", partial(_images, one), shape=TemplateShape) for one in _RESOURCES)
+        *(
+            cluster.list_mapped(f"/apis/apps/v1/{resource}", partial(_images, resource), shape=TemplateShape)
+            for resource in _RESOURCES
+        )
     )
-    return tuple(sorted({image for found in lists for images in found for image in images}))
+    return tuple(sorted({image for listed in lists for images in listed for image in images}))
 
 
 def _images(resource: str, obj: Json) -> list[RunningImage] | None:

@@ -37,9 +37,9 @@ class SharedList(Generic[T]):
             shared = self._open_list
             if shared is None:
                 return await self._list_for_all()
-            found = await asyncio.shield(shared)
-            if found is not None:
-                return found[0]
+            outcome = await asyncio.shield(shared)
+            if outcome is not None:
+                return outcome[0]
 
     async def _list_for_all(self) -> T:
         """List for all callers that join before the request starts. If cancelled, another caller takes
@@ -48,7 +48,7 @@ class SharedList(Generic[T]):
         shared_list = self._open_list = asyncio.get_running_loop().create_future()
         try:
             async with self._one_at_a_time:
-                found = await self._list(shared_list)
+                listed = await self._list(shared_list)
         except asyncio.CancelledError:
             shared_list.set_result(None)
             raise
@@ -58,8 +58,8 @@ class SharedList(Generic[T]):
             raise
         finally:
             self._close(shared_list)
-        shared_list.set_result((found,))
-        return found
+        shared_list.set_result((listed,))
+        return listed
 
     async def _list(self, shared_list: asyncio.Future[tuple[T] | None]) -> T:
         clock = self._clock

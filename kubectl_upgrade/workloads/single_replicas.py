@@ -22,7 +22,7 @@ _DEFAULT_SHARE = "25%"
 def has_stalled(deployment: Json) -> bool:
     """Whether its rollout has failed. Another restart would start the same failing pod."""
     conditions = deployment.get("status", {}).get("conditions") or ()
-    return any((one["type"], one["status"]) == ("Progressing", "False") for one in conditions)
+    return any((condition["type"], condition["status"]) == ("Progressing", "False") for condition in conditions)
 
 
 def collection(api: str, resource: str, namespace: str = "") -> str:
@@ -64,10 +64,10 @@ class Constraints:
         if owner := controller(deployment):
             yield f"a controller manages it ({owner['kind']})"
         labels = deployment["spec"]["template"]["metadata"].get("labels") or {}
-        for one in self.matchers:
+        for matcher in self.matchers:
             # a rollout ignores PodDisruptionBudgets, so it must not override one that allows no disruption
-            forbids = one.budget.forbids_disruption or one.budget.owner
-            if forbids and one.budget.namespace == deployment["metadata"]["namespace"] and one.selects(labels):
+            forbids = matcher.budget.forbids_disruption or matcher.budget.owner
+            if forbids and matcher.budget.namespace == deployment["metadata"]["namespace"] and matcher.selects(labels):
                 yield "its PodDisruptionBudget forbids any disruption, or belongs to a controller"
 
     def _in_pod(self, deployment: Json) -> Iterator[str]:

@@ -53,8 +53,8 @@ def read_job(raw: Json) -> Job | None:
         return None
     if owner and owner["kind"] == CRON_JOB:
         workload = Workload(CRON_JOB, f"{metadata['namespace']}/{owner['name']}")
-    true = {one["type"] for one in status.get("conditions") or () if one["status"] == "True"}
-    result = next((one for one in ("Complete", "Failed") if one in true), "")
+    true = {condition["type"] for condition in status.get("conditions") or () if condition["status"] == "True"}
+    result = next((kind for kind in ("Complete", "Failed") if kind in true), "")
     is_stopped = result or spec.get("suspend") or spec.get("parallelism") == 0 or metadata.get("deletionTimestamp")
     has_had_pod = any(status.get(key) for key in ("active", "succeeded", "failed"))
     since = 0.0
@@ -66,22 +66,22 @@ def read_job(raw: Json) -> Job | None:
 def cron_job_states(jobs: Iterable[Job]) -> dict[Subject, State]:
     """How the last Jobs of each CronJob have ended."""
     states: dict[Subject, State] = {}
-    finished = (one for one in jobs if one.result and one.workload.kind == CRON_JOB)
-    for one in sorted(finished, key=lambda one: one.created):
-        if one.result == "Failed":
-            states[one.workload] = states.get(one.workload, State())._replace(failing=True)
+    finished = (job for job in jobs if job.result and job.workload.kind == CRON_JOB)
+    for job in sorted(finished, key=lambda job: job.created):
+        if job.result == "Failed":
+            states[job.workload] = states.get(job.workload, State())._replace(failing=True)
         else:
-            states[one.workload] = State(last_success=one.checksum)
+            states[job.workload] = State(last_success=job.checksum)
     return states
 
 
 def not_started(pods: Sequence[Pod], jobs: Sequence[Job], now: float) -> tuple[dict[Subject, str], dict[Subject, str]]:
     """The workloads that are stuck, and those that are only slow so far, each with the reason."""
-    cron_jobs, with_pods = {one.job: one.workload for one in jobs}, {one.replica.workload for one in pods}
+    cron_jobs, with_pods = {job.job: job.workload for job in jobs}, {pod.replica.workload for pod in pods}
     waits = [
-        (one.workload, now - one.without_pod_since, "no pod has been created")
-        for one in jobs
-        if one.without_pod_since and one.job not in with_pods
+        (job.workload, now - job.without_pod_since, "no pod has been created")
+        for job in jobs
+        if job.without_pod_since and job.job not in with_pods
     ]
     for pod in pods:
         replica = pod.replica
@@ -100,7 +100,7 @@ def failures(pods: Sequence[Pod], jobs: Sequence[Job], since: float, now: float)
     `since`: when the earlier snapshot was taken.
     """
     yield from _failed_jobs(jobs)
-    unfinished = {one.job: one.workload for one in jobs if not one.result}
+    unfinished = {job.job: job.workload for job in jobs if not job.result}
     owned: defaultdict[Workload, list[Pod]] = defaultdict(list)
     for pod in pods:
         owned[pod.replica.workload].append(pod)
@@ -108,13 +108,13 @@ def failures(pods: Sequence[Pod], jobs: Sequence[Job], since: float, now: float)
         if workload.kind != POD and (workload.kind != JOB or workload in unfinished):
             for pod, outcome in _retries(own, now, of_job=workload.kind == JOB):
                 yield Failure(unfinished.get(workload, workload), checksum(pod.replica.uid), outcome)
-    yield from _without_controller([one for one in pods if one.replica.workload.kind == POD], since)
+    yield from _without_controller([pod for pod in pods if pod.replica.workload.kind == POD], since)
 
 
 def _failed_jobs(jobs: Sequence[Job]) -> Iterator[Failure]:
     """Only a later Job of the same CronJob makes up for one."""
     histories: defaultdict[Workload, list[Job]] = defaultdict(list)
-    for job in sorted(jobs, key=lambda one: one.created):
+    for job in sorted(jobs, key=lambda job: job.created):
         histories[job.workload].append(job)
     for history in histories.values():
         outcome = Outcome.RETRYING if _is_first_retry(history) else Outcome.FAILED
@@ -130,9 +130,9 @@ def _is_first_retry(history: Sequence[Job]) -> bool:
 
     By default, only the last failed Job is kept. Earlier ones leave a gap after the last success.
     """
-    if [one.result for one in history[-3:]] != ["Complete", "Failed", ""]:
+    if [job.result for job in history[-3:]] != ["Complete", "Failed", ""]:
         return False
-    succeeded, failed, running = (one.created for one in history[-3:])
+    succeeded, failed, running = (job.created for job in history[-3:])
     return failed - succeeded < 1.5 * (running - failed)
 
 
@@ -147,18 +147,18 @@ def _task(pod: Pod) -> str:
 
 def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple[Pod, Outcome]]:
     """The failed pods of one owner. Only a later attempt at the same task makes up for one."""
-    others = [one for one in pods if one.phase != "Failed"]
-    failed = [one for one in pods if one.completes and _has_failed(one)]
+    others = [pod for pod in pods if pod.phase != "Failed"]
+    failed = [pod for pod in pods if pod.completes and _has_failed(pod)]
     if of_job or others:
-        failed = [one for one in failed if not one.was_disrupted]
+        failed = [pod for pod in failed if not pod.was_disrupted]
     if not failed:
         return
-    others.sort(key=lambda one: one.replica.created)
-    attempted = {_task(one): one.replica.created for one in others}
+    others.sort(key=lambda pod: pod.replica.created)
+    attempted = {_task(pod): pod.replica.created for pod in others}
     worked = {
-        _task(one): one.replica.created
-        for one in others
-        if one.phase == "Succeeded" or (one.replica.ready and now - one.replica.created > STABLE_SECONDS)
+        _task(pod): pod.replica.created
+        for pod in others
+        if pod.phase == "Succeeded" or (pod.replica.ready and now - pod.replica.created > STABLE_SECONDS)
     }
 
     def is_followed(pod: Pod, newest: dict[str, float]) -> bool:
@@ -166,7 +166,7 @@ def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple
         ended = max(pod.ended - _STATUS_DELAY_SECONDS, pod.replica.created)
         return max(newest.get(_task(pod), -1), newest.get(pod.name, -1)) >= ended
 
-    in_a_row = Counter(_task(one) for one in failed if not is_followed(one, worked))
+    in_a_row = Counter(_task(pod) for pod in failed if not is_followed(pod, worked))
     for pod in failed:
         if is_followed(pod, worked):
             yield pod, Outcome.RECOVERED
@@ -178,14 +178,14 @@ def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple
 
 def _without_controller(pods: Sequence[Pod], since: float) -> Iterator[Failure]:
     """A test or a debug pod may exit with an error. That is a fault once several in a row do so in one namespace."""
-    new = [one for one in pods if one.completes and one.replica.created > since]
+    new = [pod for pod in pods if pod.completes and pod.replica.created > since]
     in_a_row: Counter[str] = Counter()
-    for pod in sorted(new, key=lambda one: one.replica.created):
+    for pod in sorted(new, key=lambda pod: pod.replica.created):
         if pod.phase == "Succeeded":
             in_a_row[pod.replica.workload.namespace] = 0
         elif _has_failed(pod):
             in_a_row[pod.replica.workload.namespace] += 1
-    by_itself = {one.replica.uid for one in new if not one.was_disrupted}
+    by_itself = {pod.replica.uid for pod in new if not pod.was_disrupted}
     for pod in filter(_has_failed, pods):
         workload, uid = pod.replica.workload, pod.replica.uid
         is_one_off = uid in by_itself and in_a_row[workload.namespace] < REPEATED

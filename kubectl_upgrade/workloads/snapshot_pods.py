@@ -76,7 +76,7 @@ def read_pod(now: float, raw: Json) -> Pod | None:
         replica = replica._replace(ready=True, reason="", crash_looping=False)
     status, owner = raw.get("status", {}), controller(raw)
     phase, conditions = status.get("phase", ""), status.get("conditions") or ()
-    is_target = any(one["type"] == "DisruptionTarget" for one in conditions)
+    is_target = any(condition["type"] == "DisruptionTarget" for condition in conditions)
     return Pod(
         replica=replica,
         name=raw["metadata"]["name"],
@@ -95,10 +95,10 @@ def read_pod(now: float, raw: Json) -> Pod | None:
 
 def count_starting(pods: Sequence[Pod], now: float) -> int:
     """How many pods of one workload are within the time that their probes allow, or that the others have needed."""
-    took = (one.replica.ready_at - one.replica.created for one in pods if one.replica.ready_at)
+    took = (pod.replica.ready_at - pod.replica.created for pod in pods if pod.replica.ready_at)
     usual = max((seconds for seconds in took if seconds < _LONGEST_USUAL_START_SECONDS), default=0)
-    starting = (one for one in pods if one.start_seconds)
-    return sum(now - one.replica.created < max(one.start_seconds, usual + _START_SECONDS) for one in starting)
+    starting = (pod for pod in pods if pod.start_seconds)
+    return sum(now - pod.replica.created < max(pod.start_seconds, usual + _START_SECONDS) for pod in starting)
 
 
 def checksum(text: str) -> int:
@@ -113,14 +113,14 @@ def _is_completing(raw: Json) -> bool:
 
 
 def _is_waiting(raw: Json, replica: Replica) -> bool:
-    is_initializing = any("running" in one.get("state", {}) for one in container_statuses(raw))
+    is_initializing = any("running" in status.get("state", {}) for status in container_statuses(raw))
     if is_initializing and not _has_start_error(raw):
         return False
     return not replica.reason.startswith(_GATED)
 
 
 def _has_start_error(raw: Json) -> bool:
-    reasons = {one.get("state", {}).get("waiting", {}).get("reason", "") for one in container_statuses(raw)}
+    reasons = {status.get("state", {}).get("waiting", {}).get("reason", "") for status in container_statuses(raw)}
     return not reasons <= _NORMAL_WAITS
 
 
@@ -128,7 +128,7 @@ def _start_seconds(raw: Json, replica: Replica) -> int:
     status = raw.get("status", {})
     accepted = epoch_seconds(status.get("startTime")) or replica.created
     was_ready = status.get("phase") == "Running" and replica.failed_at > accepted + _FIRST_STATUS_SECONDS
-    has_exited = any(one.get("restartCount") for one in status.get("containerStatuses") or ())
+    has_exited = any(container.get("restartCount") for container in status.get("containerStatuses") or ())
     if was_ready or has_exited or _has_start_error(raw) or replica.reason.startswith(_GATED):
         return 0
     return _START_SECONDS + probe_seconds(raw)

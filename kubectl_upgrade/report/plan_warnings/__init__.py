@@ -18,19 +18,19 @@ from kubectl_upgrade.report.plan_warnings.safeguards import missing_safeguards
 
 def warnings_of(plan: Plan, file: bytes, today: date) -> tuple[PlanWarning, ...]:
     """All warnings of a valid plan, the most serious first. `file`: the bytes that it was read from."""
-    found: dict[tuple[str, str], PlanWarning] = {}
+    unique: dict[tuple[str, str], PlanWarning] = {}
     for warning in _all(plan, file, today):
-        found.setdefault((warning.name, warning.text), warning)
-    return tuple(found.values())
+        unique.setdefault((warning.name, warning.text), warning)
+    return tuple(unique.values())
 
 
 def _all(plan: Plan, file: bytes, today: date) -> Iterator[PlanWarning]:
     parts = edited_parts(plan, file)
     yield from refusals(plan, today, waivers_edited=parts is None or any(edit.part == "waivers" for edit in parts))
     missing = list(missing_safeguards(plan))
-    found = [*risks(plan), *outdated_findings(plan), *missing]
-    found += edits(plan, file, parts, reported={warning.subject for warning in missing})
-    yield from found
+    warnings = [*risks(plan), *outdated_findings(plan), *missing]
+    warnings += edits(plan, file, parts, reported={warning.subject for warning in missing})
+    yield from warnings
     if parts:
-        yield from edited_choices(plan, file, parts, reported={warning.name for warning in found})
+        yield from edited_choices(plan, file, parts, reported={warning.name for warning in warnings})
     yield from waivers(plan, today)

@@ -38,6 +38,8 @@ def _risks_with(plan: Plan, originals: Mapping[str, Stage]) -> set[str]:
     """The risks with these stages restored. They keep their targets, because their former pools may be gone."""
     hops = []
     for hop in plan.hops:
-        stages = (replace(originals.get(f"{hop.to}/{one.stage}", one), targets=one.targets) for one in hop.stages)
+        stages = (
+            replace(originals.get(f"{hop.to}/{stage.stage}", stage), targets=stage.targets) for stage in hop.stages
+        )
         hops.append(replace(hop, stages=tuple(stages)))
     return {warning.name for warning in risks(replace(plan, hops=tuple(hops)))}

@@ -64,7 +64,7 @@ def edited_choices(plan: Plan, file: bytes, parts: list[Edit], reported: Collect
             changes.append(_Change(part, "another value" if was is None else was, fields.get(part, default)))
         elif part in stages:
             now, hop = options_of(stages[part]), part.partition("/")[0]
-            former_names = [part] if how == "changed" else [one for one in unmatched if one.startswith(f"{hop}/")]
+            former_names = [part] if how == "changed" else [name for name in unmatched if name.startswith(f"{hop}/")]
             for name in former_names:
                 if original := originals.stage(name, now):
                     changes += _changes(original, now, part)
@@ -91,7 +91,9 @@ def _edited_stage(part: str, how: str) -> PlanWarning:
 
 
 def _default(kind: Any, key: str) -> Any:
-    return next((encode(one.default) for one in fields_of(kind) if one.key == key and one.default is not MISSING), None)
+    return next(
+        (encode(field.default) for field in fields_of(kind) if field.key == key and field.default is not MISSING), None
+    )
 
 
 def _changes(was: Options, now: Options, part: str) -> Iterator[_Change]:
@@ -102,7 +104,9 @@ def _changes(was: Options, now: Options, part: str) -> Iterator[_Change]:
     for option in was | now:
         if option.step in kinds and was.get(option) != now.get(option):
             default, field = _default(kinds[option.step], option.field), option.field.rpartition(".")[2]
-            spelling = next((one.spelling for one in fields_of(kinds[option.step]) if one.key == field), field)
+            spelling = next(
+                (candidate.spelling for candidate in fields_of(kinds[option.step]) if candidate.key == field), field
+            )
             values = was.get(option, default), now.get(option, default)
             of_hook = issubclass(kinds[option.step], Hook)
             yield _Change(field, *values, part.partition("/")[2], names, spelling, part, of_hook)
@@ -112,11 +116,11 @@ def _without_warning(
     plan: Plan, changes: list[_Change], originals: dict[str, Options], reported: Collection[str]
 ) -> list[_Change]:
     """The changes that are not harmless, and that no other warning describes."""
-    left = [one for one in changes if not is_harmless(plan, one.field, one.was, one.now)]
-    left = [one for one in left if not _is_reported(one, reported)]
-    parts = {one.part for one in left if _own_warning(one) in reported}
+    left = [change for change in changes if not is_harmless(plan, change.field, change.was, change.now)]
+    left = [change for change in left if not _is_reported(change, reported)]
+    parts = {change.part for change in left if _own_warning(change) in reported}
     added = added_risks(plan, {part: originals[part] for part in parts})
-    return [one for one in left if _own_warning(one) not in added.get(one.part, ())]
+    return [change for change in left if _own_warning(change) not in added.get(change.part, ())]
 
 
 def _own_warning(change: _Change) -> str:
@@ -139,7 +143,9 @@ def _is_reported(change: _Change, reported: Collection[str]) -> bool:
     field, was, now = change.field, change.was, change.now
     if field == "steps":
         kept = [step for step in was if step in now or not _is_missing(step["do"], reported)]
-        before, after = ([step for step in one if f"moved/{step['do']}" not in reported] for one in (kept, now))
+        before, after = (
+            [step for step in step_list if f"moved/{step['do']}" not in reported] for step_list in (kept, now)
+        )
         return before == after and len(kept) == len(now)
     if field == "targets":
         is_fewer = isinstance(was, list) and isinstance(now, list) and set(now) < set(was)
@@ -160,12 +166,12 @@ def _is_removal_reported(stage: dict[str, Any], reported: Collection[str]) -> bo
 
 def _by_field(changes: list[_Change]) -> Iterator[PlanWarning]:
     """One warning for each field, with its values and their stages."""
-    found: dict[tuple[str, str], dict[str, dict[str, None]]] = {}
+    values_by_field: dict[tuple[str, str], dict[str, dict[str, None]]] = {}
     for change in changes:
         names = change.field, change.spelling or change.field
-        stages = found.setdefault(names, {}).setdefault(_values(change.was, change.now), {})
+        stages = values_by_field.setdefault(names, {}).setdefault(_values(change.was, change.now), {})
         stages.update({change.stage: None} if change.stage else {})
-    for (field, spelling), values in found.items():
+    for (field, spelling), values in values_by_field.items():
         details = (f"{text} in {some_of([*stages], 4)}" if stages else text for text, stages in values.items())
         yield PlanWarning("edited", f"The field {spelling} was edited", "; ".join(details), field)
 

@@ -45,7 +45,9 @@ class Originals:
         """The value of a top-level field, or None if it cannot be restored."""
         if key not in self.checksums:
             return default
-        return next((one for one in self._choices.get(Option(key), ()) if checksum(one) == self.checksums[key]), None)
+        return next(
+            (choice for choice in self._choices.get(Option(key), ()) if checksum(choice) == self.checksums[key]), None
+        )
 
     def stage(self, part: str, now: Options) -> Options | None:
         """The stage that had the checksum `part`, if `now` can be restored to it."""
@@ -67,14 +69,14 @@ class Originals:
         default = options_of(self.defaults[part]) if part in self.defaults else {STEPS: now[STEPS]}
         all_steps = _with_missing(now[STEPS], default[STEPS])
         present, possible = ({"", *map(step_name, steps)} for steps in (now[STEPS], all_steps))
-        found: dict[Option, list[Any]] = {}
-        for option in (one for one in (*now, *default, *self._choices) if one.step in possible):
+        candidates: dict[Option, list[Any]] = {}
+        for option in (known for known in (*now, *default, *self._choices) if known.step in possible):
             value, recorded = (now if option.step in present else default).get(option), self._choices.get(option, [])
             others = [*recorded, default.get(option)]
             is_new = self._choices and is_recorded(option, value) and value not in recorded
-            found[option] = [*others, None, value] if is_new else [value, *others]
-        found |= {NAME: [part.partition("/")[2]], STEPS: [now[STEPS], all_steps, default[STEPS]]}
-        return {option: [*{repr(one): one for one in values}.values()] for option, values in found.items()}
+            candidates[option] = [*others, None, value] if is_new else [value, *others]
+        candidates |= {NAME: [part.partition("/")[2]], STEPS: [now[STEPS], all_steps, default[STEPS]]}
+        return {option: [*{repr(value): value for value in values}.values()] for option, values in candidates.items()}
 
 
 def _with_missing(steps: list[Any], default: list[Any]) -> list[Any]:

@@ -48,7 +48,9 @@ def _old_etcd(plan: Plan) -> Iterator[PlanWarning]:
     pinned = etcd_version(configuration.etcd_image_tag)
     versions = ((node.name, etcd_version(node.versions.etcd)) for node in plan.control_planes)
     # kubeadm does not upgrade a member that is pinned to its minor
-    members = {name: found for name, found in versions if found and (pinned is None or pinned.line != found.line)}
+    members = {
+        name: version for name, version in versions if version and (pinned is None or pinned.line != version.line)
+    }
     count = len(plan.control_planes)  # etcd-healthy refuses any other number of members
     for hop in plan.hops:
         steps: tuple[PinEtcd | ReplaceEtcd, ...] = (*hop.steps_of(PinEtcd), *hop.steps_of(ReplaceEtcd))

@@ -48,9 +48,9 @@ def missing_safeguards(plan: Plan) -> Iterator[PlanWarning]:
     behind, not_backed_up = set(left_behind(plan)), without_backup(plan)  # both have their own warnings
     defaults = {hop.to: hop for hop in default_plan(_in_upgrade_order(plan)).plan.hops}
     for hop in (hop for hop in plan.hops if hop.to in defaults):
-        wanted, found = _uses(plan, defaults[hop.to]), _uses(plan, hop)
-        elsewhere = Counter((use.step, use.target) for use in (found - wanted).elements())
-        for use in wanted - found:
+        wanted, planned = _uses(plan, defaults[hop.to]), _uses(plan, hop)
+        elsewhere = Counter((use.step, use.target) for use in (planned - wanted).elements())
+        for use in wanted - planned:
             if use.target not in behind and not (use.step == BackupEtcd.NAME and hop in not_backed_up):
                 (moved if elsewhere[use.step, use.target] else removed).setdefault(use.step, {})[use.target] = None
     for step, targets in removed.items():

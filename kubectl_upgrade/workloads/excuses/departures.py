@@ -85,7 +85,7 @@ def _excuse_once(
     gone: Departure, scope: Scope, suspicion: str, *, is_announced: bool, down_seconds: float
 ) -> Excuse | str:
     """Weaker evidence, which counts for one worker of a run. Without it, the suspicion stands."""
-    if earlier := [one for one in scope.baseline.excuses if one.evidence in _ONCE]:
+    if earlier := [excuse for excuse in scope.baseline.excuses if excuse.evidence in _ONCE]:
         return f"{suspicion}; {min(earlier).subject} was lost earlier in this run"
     if gone.events is None:
         return Excuse(Kind.NOT_READABLE, gone.subject, _UNREADABLE)

@@ -24,10 +24,10 @@ def untried_revisions(workload: Workload, served: BaselineEntry, health: Health,
     new = health.revisions(workload) - served.revisions
     if len(new) > 1 and new == health.revisions(workload):
         # only the latest release can be stuck, because an earlier one has replaced all pods that the run knew
-        first_pods = {one.revision: one.created for one in sorted(health.live(workload), key=lambda one: -one.created)}
+        first_pods = {pod.revision: pod.created for pod in sorted(health.live(workload), key=lambda pod: -pod.created)}
         new = frozenset({max(sorted(new), key=lambda revision: first_pods.get(revision, inf))})
     new &= scope.baseline.failing.get(workload, new)
-    return new and new - {one.revision for one in health.live(workload) if one.ready}
+    return new and new - {pod.revision for pod in health.live(workload) if pod.ready}
 
 
 def replicas_outside(workload: Workload, revisions: frozenset[str], health: Health) -> int:
@@ -35,7 +35,7 @@ def replicas_outside(workload: Workload, revisions: frozenset[str], health: Heal
     owner = health.owners.get(workload)
     if owner and owner.by_revision:
         return sum(replicas for revision, replicas in owner.by_revision.items() if revision not in revisions)
-    return health.replicas_wanted(workload) - sum(one.revision in revisions for one in health.live(workload))
+    return health.replicas_wanted(workload) - sum(pod.revision in revisions for pod in health.live(workload))
 
 
 def redeployed_excuse(workload: Workload) -> Excuse:

@@ -81,7 +81,7 @@ def remembered_replicas(served: BaselineEntry, live: Iterable[Replica]) -> int:
     """How many replicas an earlier comparison has found unrelated, without those that have recovered since."""
     if not served.unrelated:
         return 0
-    return served.unrelated - sum(one.ready and one.uid in served.unrelated_pods for one in live)
+    return served.unrelated - sum(pod.ready and pod.uid in served.unrelated_pods for pod in live)
 
 
 def unrelated_replicas(
@@ -94,7 +94,7 @@ def unrelated_replicas(
     remembered = remembered_replicas(served, live)
     # a node's record does not count the replicas that had failed before it was taken
     is_whole_run = served is scope.baseline.served.get(workload)
-    return max(remembered, sum(one.failed_at > scope.baseline.taken_at for one in others) if is_whole_run else 0)
+    return max(remembered, sum(pod.failed_at > scope.baseline.taken_at for pod in others) if is_whole_run else 0)
 
 
 def provisional_replicas(
@@ -106,7 +106,7 @@ def provisional_replicas(
     replacement has to work on a worker that was rolled back.
     """
     moved = sum(map(served.is_replacement, others))
-    recent = sum(scope.may_be_transient(one) for one in others if not served.is_replacement(one))
+    recent = sum(scope.may_be_transient(pod) for pod in others if not served.is_replacement(pod))
     return recent + max(moved - remembered_replicas(served, live), 0)
 
 

@@ -21,11 +21,11 @@ def evicted_pods(baseline: Baseline, health: Health) -> Iterator[Excuse]:
 
 def scaled_down(baseline: Baseline, health: Health) -> Iterator[Excuse]:
     """For the workloads that want fewer pods than in the baseline, or have been deleted."""
-    up = {one.name for one in health.instances if one.kind == NODE and health.tally(one).ready}
+    up = {node.name for node in health.instances if node.kind == NODE and health.tally(node).ready}
     for workload, served in baseline.served.items():
         owner, wanted, name = health.owners.get(workload), health.replicas_wanted(workload), str(workload)
         if workload.kind == DAEMON_SET:
-            without_pod = (served.nodes & up) - {one.node for one in health.live(workload)}
+            without_pod = (served.nodes & up) - {pod.node for pod in health.live(workload)}
             if without_pod and owner and not owner.replicas:
                 yield Excuse(Kind.SCALED_DOWN, name, "it selects fewer nodes, or was deleted")
         elif workload.is_per_node or workload.kind in health.unread or wanted >= served.replicas:

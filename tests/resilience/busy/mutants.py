@@ -106,7 +106,7 @@ MUTANTS = (
     Mutant(
         "ready-template-excuses",
         untried_revisions,
-        "if one.ready}",
+        "if pod.ready}",
         "if False}",
         hidden_harms.api_breaks_part_of_release,
     ),
@@ -134,7 +134,7 @@ MUTANTS = (
     Mutant(
         "moved-pods-are-unrelated",
         regressions.lost_replicas,
-        "served.is_replacement(one)",
+        "served.is_replacement(pod)",
         "False",
         hidden_harms.moved_pod_fails_on_untouched_worker,
     ),
@@ -148,7 +148,7 @@ MUTANTS = (
     Mutant(
         "one-time-excuse-repeats",
         departures._excuse_once,
-        "one.evidence in _ONCE",
+        "excuse.evidence in _ONCE",
         "False",
         hidden_harms.broken_workers_look_scaled_down,
     ),
