@@ -21,12 +21,12 @@ _GIT_SECONDS = 10
 def find_commit(package: Path = Path(__file__).parent) -> str:
     """The whole hash, with `.dirty` after it if there were uncommitted changes; or UNKNOWN."""
     try:
-        found = (package / "COMMIT").read_text(encoding="utf-8").strip()
-        if found.startswith("$Format:") and _is_checkout(package.parent):
-            found = _ask_git(package)
+        commit = (package / "COMMIT").read_text(encoding="utf-8").strip()
+        if commit.startswith("$Format:") and _is_checkout(package.parent):
+            commit = _ask_git(package)
     except (OSError, ValueError, subprocess.SubprocessError):
         return UNKNOWN
-    return found if _COMMIT.fullmatch(found) else UNKNOWN
+    return commit if _COMMIT.fullmatch(commit) else UNKNOWN
 
 
 def _is_checkout(root: Path) -> bool:

@@ -28,23 +28,25 @@ class Sources:
 def fill_directory(files: Files, wanted: Downloads, architectures: Collection[str], sources: Sources) -> DownloadIndex:
     """Raises PreflightError if a source lacks something that is needed, and AccessError if it cannot be reached."""
     earlier = _remove_damaged_files(files)
-    for kind in sorted({one.kind for one in wanted.found} & {"deb", "rpm"}):
+    for kind in sorted({download.kind for download in wanted.found} & {"deb", "rpm"}):
         repositories = Repositories(files, sources.packages_url, kind)
         for architecture in architectures:
             _fetch_packages(repositories, wanted, architecture)
         repositories.fetch_newest_key()
         repositories.check_keys()
     for architecture in architectures:
-        for one in sorted(wanted.found - wanted.running_images):
-            if one.kind == "binary":
-                _fetch_binary(files, sources.binaries_url, one.name, one.version, architecture)
-            elif one.kind == "image":
-                fetch_image(files, f"{one.source}:{one.version}", architecture)
-        for one in sorted(wanted.running_images):
+        for download in sorted(wanted.found - wanted.running_images):
+            if download.kind == "binary":
+                _fetch_binary(files, sources.binaries_url, download.name, download.version, architecture)
+            elif download.kind == "image":
+                fetch_image(files, f"{download.source}:{download.version}", architecture)
+        for download in sorted(wanted.running_images):
             try:
-                fetch_image(files, f"{one.source}:{one.version}", architecture)
+                fetch_image(files, f"{download.source}:{download.version}", architecture)
             except NotPublishedError as error:
-                files.report(f"warning: the nodes need their own copy of {one.name}:{one.version}: {error.message}")
+                files.report(
+                    f"warning: the nodes need their own copy of {download.name}:{download.version}: {error.message}"
+                )
     index = DownloadIndex(
         image_tags={str(version): dict(tags) for version, tags in wanted.listed.items()},
         files=tuple(files.listed[path] for path in sorted(files.listed)),
@@ -72,7 +74,11 @@ def _remove_damaged_files(files: Files) -> str:
 
 def _fetch_packages(repositories: Repositories, wanted: Downloads, architecture: str) -> None:
     def versions_of(name: str) -> set[Version]:
-        return {Version.parse(one.version) for one in wanted.found if (one.kind, one.name) == (repositories.kind, name)}
+        return {
+            Version.parse(download.version)
+            for download in wanted.found
+            if (download.kind, download.name) == (repositories.kind, name)
+        }
 
     for version in sorted(versions_of("kubeadm")):
         for name in KUBERNETES_BINARIES:

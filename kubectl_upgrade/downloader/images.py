@@ -19,8 +19,8 @@ from kubectl_upgrade.model.errors import AccessError, UsageError
 
 def find_skopeo() -> str:
     """Its path. Raises UsageError if it is not installed."""
-    if found := shutil.which("skopeo"):
-        return found
+    if skopeo := shutil.which("skopeo"):
+        return skopeo
     raise UsageError(
         "skopeo is needed to download images, and was not found on this machine's PATH",
         fix="install it with `apt-get install skopeo`, `dnf install skopeo` or `brew install skopeo`",
@@ -57,8 +57,8 @@ def _copy(image: str, architecture: str, blobs: Path) -> None:
         raise AccessError(message, f"fix that error, then {RETRY}")
     # skopeo copies an image with a single platform whatever that is
     config = json.loads((blobs / "manifest.json").read_bytes())["config"]["digest"].removeprefix("sha256:")
-    if (found := json.loads((blobs / config).read_bytes()).get("architecture")) != architecture:
-        raise NotPublishedError(f"the registry has {image} only for {found}, and not for {architecture}")
+    if (actual := json.loads((blobs / config).read_bytes()).get("architecture")) != architecture:
+        raise NotPublishedError(f"the registry has {image} only for {actual}, and not for {architecture}")
 
 
 def _write_archive(blobs: Path, tag: str, file: BinaryIO) -> None:

@@ -52,17 +52,19 @@ class Repositories:
     def fetch_package(self, line: str, name: str, version: str, architecture: str) -> None:
         """`version` may be `latest`. Any revision of a kubelet may be the installed one, so all of those are copied."""
         offered = [
-            one
-            for one in self._index(line)
-            if (one.name, _ARCHITECTURES.get(one.architecture, one.architecture)) == (name, architecture)
-            and version in {"latest", one.revision.rpartition("-")[0]}
+            package
+            for package in self._index(line)
+            if (package.name, _ARCHITECTURES.get(package.architecture, package.architecture)) == (name, architecture)
+            and version in {"latest", package.revision.rpartition("-")[0]}
         ]
         if not offered:
             raise NotPublishedError(f"{self._url(line, '')} has no {name} {version} for {architecture}")
         if name != "kubelet":
-            offered = [max(offered, key=lambda one: natural_sort_key(one.revision))]
-        for one in offered:
-            self._fetch(line, one.path, one.checksum, name=name, version=one.revision, architecture=architecture)
+            offered = [max(offered, key=lambda package: natural_sort_key(package.revision))]
+        for package in offered:
+            self._fetch(
+                line, package.path, package.checksum, name=name, version=package.revision, architecture=architecture
+            )
 
     def fetch_newest_key(self) -> None:
         """Only the repositories of supported minor versions get the key's new expiry dates."""

@@ -39,7 +39,7 @@ class ApplyCommand:
             if value is True:
                 words.append(flag)
             elif isinstance(value, tuple):
-                words += [word for one in value for word in (flag, one)]
+                words += [word for argument in value for word in (flag, argument)]
             elif value:
                 words += [flag, value]
         return shlex.join(words)

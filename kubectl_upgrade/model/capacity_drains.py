@@ -23,8 +23,8 @@ def shrinking_in_upgrade(
     changing = (node for node in facts.linux if node.kubelet != to)
     patched = {node.name for node in changing if node.name in undrained or not needs_drain(node.kubelet, to)}
     known = _known(facts)
-    found: dict[str, Maybe[tuple[str, ...]]] = {**known, **_not_probed(facts)} if known else {}
-    return {name: fields for name, fields in found.items() if name in patched}
+    shrinking: dict[str, Maybe[tuple[str, ...]]] = {**known, **_not_probed(facts)} if known else {}
+    return {name: fields for name, fields in shrinking.items() if name in patched}
 
 
 def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...]]]:
@@ -32,10 +32,10 @@ def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...
     are drained too, unless other workers were probed and no node loses capacity. Empty in `apply`, which does not read
     the settings of any node.
     """
-    asked = {node.name: found for node in facts.linux if (found := _settings(facts, node)) != NOT_ASKED}
+    asked = {node.name: settings for node in facts.linux if (settings := _settings(facts, node)) != NOT_ASKED}
     if not asked:
         return {}
-    unknown = {name: why for name, found in asked.items() if (why := _why_unknown(found))}
+    unknown = {name: why for name, settings in asked.items() if (why := _why_unknown(settings))}
     known = _known(facts)
     if known or not any(node.name in asked for node in facts.workers):
         unknown |= _not_probed(facts)
@@ -50,14 +50,14 @@ def _not_probed(facts: Facts) -> dict[str, Unknown]:
 
 def _known(facts: Facts) -> dict[str, tuple[str, ...]]:
     """Settings that a plan keeps as they are on the node do not count."""
-    found = {}
+    shrinking = {}
     for name, changes in new_settings(facts):
         host = facts.hosts[name]
         settings = host.kubelet_settings if isinstance(host, HostFacts) else host
         if isinstance(settings, KubeletSettings) and not isinstance(changes, Unknown):
-            changed = {one.what.removeprefix("kubelet/") for one in changes}
-            found[name] = tuple(field for field in settings.shrinking if field in changed)
-    return {name: fields for name, fields in found.items() if fields}
+            changed = {change.what.removeprefix("kubelet/") for change in changes}
+            shrinking[name] = tuple(field for field in settings.shrinking if field in changed)
+    return {name: fields for name, fields in shrinking.items() if fields}
 
 
 def _settings(facts: Facts, node: NodeObject) -> Maybe[KubeletSettings]:
@@ -67,5 +67,5 @@ def _settings(facts: Facts, node: NodeObject) -> Maybe[KubeletSettings]:
 
 
 def _why_unknown(settings: Maybe[KubeletSettings]) -> Unknown | None:
-    found = settings if isinstance(settings, Unknown) else settings.differences
-    return found if isinstance(found, Unknown) else None
+    differences = settings if isinstance(settings, Unknown) else settings.differences
+    return differences if isinstance(differences, Unknown) else None

@@ -21,12 +21,12 @@ def agreed_offset(clocks: Sequence[ClockOffset]) -> ClockOffset:
     """The range on which most clocks agree (Marzullo's algorithm, which NTP uses to find wrong clocks)."""
     edges = sorted([(clock.least, 0) for clock in clocks] + [(clock.most, 1) for clock in clocks])
     best = count = 0
-    found = clocks[0]
+    agreed = clocks[0]
     for i, (edge, closes) in enumerate(edges):
         count += -1 if closes else 1
         if count > best:
-            best, found = count, ClockOffset(edge, edges[i + 1][0])
-    return found
+            best, agreed = count, ClockOffset(edge, edges[i + 1][0])
+    return agreed
 
 
 def skew(clock: ClockOffset, other: ClockOffset) -> float:

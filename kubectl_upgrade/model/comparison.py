@@ -87,12 +87,12 @@ class Comparison:
         """The form in the journal and in `report -o json`."""
         return {
             "compared": self.compared,
-            "worse": [one.as_stored() for one in self.worse],
-            "stillUnhealthy": [one.as_stored() for one in self.still_unhealthy],
+            "worse": [problem.as_stored() for problem in self.worse],
+            "stillUnhealthy": [problem.as_stored() for problem in self.still_unhealthy],
             "unread": list(self.unread),
-            "recovered": [one.as_stored() for one in self.recovered],
-            "starting": [one.as_stored() for one in self.starting],
-            "oneOffFailures": [one.as_stored() for one in self.one_off_failures],
+            "recovered": [problem.as_stored() for problem in self.recovered],
+            "starting": [problem.as_stored() for problem in self.starting],
+            "oneOffFailures": [problem.as_stored() for problem in self.one_off_failures],
         }
 
     @classmethod
@@ -110,4 +110,4 @@ class Comparison:
 
 
 def _names(problems: tuple[Problem, ...]) -> str:
-    return some_of([one.subject for one in problems if not one.not_ready_nodes], _NAMED)
+    return some_of([problem.subject for problem in problems if not problem.not_ready_nodes], _NAMED)

@@ -78,8 +78,8 @@ def without_gates(value: str, gates: Container[str]) -> str:
 
 def _entries(named: list[tuple[str, str]], flags: tuple[str, ...]) -> list[str]:
     """Split the values of these flags at commas: `A=true,B=false` gives `A=true` and `B=false`."""
-    found = [entry.strip() for name, value in named if name in flags for entry in value.split(",")]
-    return [entry for entry in found if _name(entry)]
+    entries = [entry.strip() for name, value in named if name in flags for entry in value.split(",")]
+    return [entry for entry in entries if _name(entry)]
 
 
 def _name(entry: str) -> str:

@@ -49,30 +49,30 @@ class DownloadIndex:
 
     def versions(self, kind: str, architecture: str) -> tuple[Version, ...]:
         """The releases that a node can install. A repository's own index also lists those that were not copied."""
-        found = (package_version(one.version) for one in self._below(kind, architecture) if one.name == "kubeadm")
-        return tuple(sorted({version for version in found if version}))
+        parsed = (package_version(file.version) for file in self._below(kind, architecture) if file.name == "kubeadm")
+        return tuple(sorted({version for version in parsed if version}))
 
     def packages(self, kind: str, architecture: str, version: Version, names: tuple[str, ...]) -> list[DownloadedFile]:
         """These packages of a release with their repository's index and keys. Empty if there is none of them."""
         files = self._below(f"{kind}/{version if kind == 'binary' else version.line}", architecture)
-        named = [one for one in files if one.name in names]
-        chosen = [one for one in named if one.name in DEPENDENCIES or package_version(one.version) == version]
+        named = [file for file in files if file.name in names]
+        chosen = [file for file in named if file.name in DEPENDENCIES or package_version(file.version) == version]
         if not chosen:
             return []
-        return [*(one for one in files if not one.name), *self._below(f"{kind}/newest", architecture), *chosen]
+        return [*(file for file in files if not file.name), *self._below(f"{kind}/newest", architecture), *chosen]
 
     def image(self, image: str, architecture: str) -> DownloadedFile | None:
         """The archive of an image, whatever its registry is called."""
         path = image_path(image, architecture)
-        return next((one for one in self.files if one.path == path), None)
+        return next((file for file in self.files if file.path == path), None)
 
     def tags(self, name: str, architecture: str) -> list[str]:
         """All tags of one image, such as etcd."""
-        return [one.version for one in self._below(f"image/{architecture}/{name}", architecture)]
+        return [file.version for file in self._below(f"image/{architecture}/{name}", architecture)]
 
     def _below(self, directory: str, architecture: str) -> list[DownloadedFile]:
-        files = (one for one in self.files if one.path.startswith(f"{directory}/"))
-        return [one for one in files if one.architecture in {"", architecture}]
+        files = (file for file in self.files if file.path.startswith(f"{directory}/"))
+        return [file for file in files if file.architecture in {"", architecture}]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -130,15 +130,15 @@ class Facts:
         starts from this version, so that it completes an unfinished hop.
         """
         servers = ((image_version(pod.image), pod) for pod in self.static_pods if pod.component == "kube-apiserver")
-        found = (behaves_as(version, pod.emulated) for version, pod in servers if version is not None)
-        return min((self.kubeadm_config.kubernetes_version, *found))
+        versions = (behaves_as(version, pod.emulated) for version, pod in servers if version is not None)
+        return min((self.kubeadm_config.kubernetes_version, *versions))
 
     def kubelet_on_disk(self, node: NodeObject) -> Version | None:
         """The installed kubelet version that a restart would start, if it differs from the running one."""
         host = self.hosts.get(node.name)
         kubeadm = host.kubeadm if isinstance(host, HostFacts) else None
-        found = kubeadm.kubelet if isinstance(kubeadm, Kubeadm) else None
-        return None if found == node.kubelet else found
+        version = kubeadm.kubelet if isinstance(kubeadm, Kubeadm) else None
+        return None if version == node.kubelet else version
 
     def programs(self, node: NodeObject) -> frozenset[Version]:
         """The versions of kubeadm, kubelet and kubectl on the node's disk and in its package database. A stopped run
@@ -231,10 +231,10 @@ class HostFacts:
     @property
     def programs(self) -> frozenset[Version]:
         """See the method of the same name in Facts."""
-        found = {self.kubeadm.kubeadm, self.kubeadm.kubelet} if isinstance(self.kubeadm, Kubeadm) else set()
+        versions = {self.kubeadm.kubeadm, self.kubeadm.kubelet} if isinstance(self.kubeadm, Kubeadm) else set()
         installed = self.packages.installed if isinstance(self.packages, Packages) else {}
-        found |= {package_version(installed[name]) for name in KUBERNETES_PACKAGES if name in installed}
-        return frozenset(version for version in found if version is not None)
+        versions |= {package_version(installed[name]) for name in KUBERNETES_PACKAGES if name in installed}
+        return frozenset(version for version in versions if version is not None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -181,8 +181,8 @@ def nodes_of(share: str, pool_size: int) -> int:
 def are_upgraded(control_planes: tuple[ControlPlane, ...], to: Version) -> bool:
     """Whether the components, the kubelets and kube-proxy of all these control planes are at this version."""
     for node in control_planes:
-        found = node.versions
-        running = {found.apiserver, found.controller_manager, found.scheduler, found.kube_proxy or to}
-        if {*running, *kubelets_of(found)} != {to}:
+        versions = node.versions
+        running = {versions.apiserver, versions.controller_manager, versions.scheduler, versions.kube_proxy or to}
+        if {*running, *kubelets_of(versions)} != {to}:
             return False
     return True

@@ -28,8 +28,10 @@ class _StoredField(NamedTuple):
 
 def _stored_fields(kind: type[JournalEvent]) -> list[_StoredField]:
     return [
-        _StoredField(one.name, one.metadata.get(STORED_AS, one.name), one.metadata.get(OMIT_EMPTY, False))
-        for one in fields(kind)
+        _StoredField(
+            declared.name, declared.metadata.get(STORED_AS, declared.name), declared.metadata.get(OMIT_EMPTY, False)
+        )
+        for declared in fields(kind)
     ]
 
 

@@ -55,18 +55,20 @@ def is_in_api(name: str) -> bool:
 
 def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
     """What kubeadm would change in its API objects, according to the first control plane that could report it."""
-    found: Maybe[tuple[Difference, ...]] = NOT_ASKED
+    differences: Maybe[tuple[Difference, ...]] = NOT_ASKED
     for node in facts.control_planes:
         host = facts.hosts.get(node.name)
         if not isinstance(host, HostFacts) or host.kubeadm_objects == NOT_ASKED:
             continue
-        found = host.kubeadm_objects
-        if not isinstance(found, Unknown):
+        differences = host.kubeadm_objects
+        if not isinstance(differences, Unknown):
             patched = isinstance(host.kubeadm, Kubeadm) and host.kubeadm.patches != "none"
-            names = {one.what for one in found}
-            upgraded = (one for one in found if _is_upgraded(facts, one, names))
-            return tuple(one for one in upgraded if not (patched and _may_come_from_patch(facts, one)))
-    return found
+            names = {difference.what for difference in differences}
+            upgraded = (difference for difference in differences if _is_upgraded(facts, difference, names))
+            return tuple(
+                difference for difference in upgraded if not (patched and _may_come_from_patch(facts, difference))
+            )
+    return differences
 
 
 def _may_come_from_patch(facts: Facts, difference: Difference) -> bool:
@@ -105,19 +107,23 @@ def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference
     from a later change to kubelet-config or to a patch, which has not been rolled out yet.
     """
     for node, settings in _kubelet_settings(facts, facts.linux):
-        found = settings.differences
-        if isinstance(found, Unknown):
-            yield node.name, found, ()
+        differences = settings.differences
+        if isinstance(differences, Unknown):
+            yield node.name, differences, ()
         else:
-            yield node.name, found, tuple(one for one in found if _is_manual_edit(facts, node, settings, one))
+            yield (
+                node.name,
+                differences,
+                tuple(change for change in differences if _is_manual_edit(facts, node, settings, change)),
+            )
 
 
 def missed_uploads(facts: Facts) -> set[str]:
     """The nodes that an upgrade has left behind after its kubeadm had rewritten kubelet-config. The cluster no longer
     shows whether an operator had changed that ConfigMap before or after their config.yaml.
     """
-    found = _kubelet_settings(facts, facts.linux)
-    return {node.name for node, settings in found if _missed_upload(facts, node, settings)}
+    kubelets = _kubelet_settings(facts, facts.linux)
+    return {node.name for node, settings in kubelets if _missed_upload(facts, node, settings)}
 
 
 def _kubelet_settings(facts: Facts, nodes: Iterable[NodeObject]) -> Iterator[tuple[NodeObject, KubeletSettings]]:
@@ -146,7 +152,7 @@ def _is_manual_edit(facts: Facts, node: NodeObject, settings: KubeletSettings, d
     return any(
         0 < other.changed < written
         and not isinstance(other.differences, Unknown)
-        and all(one.what != difference.what for one in other.differences)
+        and all(change.what != difference.what for change in other.differences)
         for _, other in _kubelet_settings(facts, facts.control_planes)
     )
 
@@ -165,11 +171,13 @@ def settings_to_keep(
     """
     changed = changed_objects(facts) if add_ons else ()
     objects = () if isinstance(changed, Unknown) else changed
-    kept = tuple(one.what for one in objects if is_somebodys(one) and can_be_kept(one))
-    lost = tuple(one.what for one in objects if one.what not in kept and is_in_api(one.what))
-    found = {node.name: Names((*kept, *(manifests or {}).get(node.name, ())), lost) for node in facts.control_planes}
+    kept = tuple(change.what for change in objects if is_somebodys(change) and can_be_kept(change))
+    lost = tuple(change.what for change in objects if change.what not in kept and is_in_api(change.what))
+    names_by_node = {
+        node.name: Names((*kept, *(manifests or {}).get(node.name, ())), lost) for node in facts.control_planes
+    }
     for node, _, edits in changed_kubelets(facts):
-        if own := tuple(one.what for one in edits if can_be_kept(one)):
-            before = found.get(node, Names(()))
-            found[node] = before._replace(kept=(*before.kept, *own))
-    return {node: names for node, names in found.items() if any(names)}
+        if own := tuple(edit.what for edit in edits if can_be_kept(edit)):
+            before = names_by_node.get(node, Names(()))
+            names_by_node[node] = before._replace(kept=(*before.kept, *own))
+    return {node: names for node, names in names_by_node.items() if any(names)}

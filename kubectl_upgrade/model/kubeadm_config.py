@@ -132,8 +132,8 @@ def emulated_value(line: str) -> str:
 
 def emulated_line(value: str) -> str:
     """The minor version in the flag's value: `kube=1.36` and `1.36` give `v1.36`. Empty if it has none for `kube`."""
-    found = _KUBE.search(value)
-    return f"v{found[1]}" if found else ""
+    match = _KUBE.search(value)
+    return f"v{match[1]}" if match else ""
 
 
 def behaves_as(version: Version, line: str) -> Version:

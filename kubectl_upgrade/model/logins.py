@@ -59,6 +59,6 @@ def login_error(hosts: Mapping[str, object]) -> AccessError | None:
     problems = login_problems(hosts)
     if not problems:
         return None
-    messages = (f"could not log in to {some_of(one.nodes)}: {one.message}" for one in problems)
-    fixes = (f"{some_of(one.nodes)}: {one.fix}" if len(problems) > 1 else one.fix for one in problems)
+    messages = (f"could not log in to {some_of(problem.nodes)}: {problem.message}" for problem in problems)
+    fixes = (f"{some_of(problem.nodes)}: {problem.fix}" if len(problems) > 1 else problem.fix for problem in problems)
     return AccessError("\n       ".join(messages), "\n   -> ".join(fixes))

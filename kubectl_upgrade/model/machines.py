@@ -233,7 +233,7 @@ class Machines:
 
     @property
     def topologies(self) -> tuple[ClusterObject, ...]:
-        return tuple(one for one in self.clusters if one.topology is not None)
+        return tuple(cluster for cluster in self.clusters if cluster.topology is not None)
 
     @property
     def groups(self) -> tuple[DeploymentObject, ...]:
@@ -245,7 +245,7 @@ class Machines:
 
     def members(self, cluster: ClusterObject) -> tuple[DeploymentObject, ...]:
         """The groups that get their version from this Cluster's topology."""
-        return tuple(one for one in self.groups if one.topology and self.cluster_of(one) == cluster)
+        return tuple(group for group in self.groups if group.topology and self.cluster_of(group) == cluster)
 
     def rolling(self, to: Version, skipped: Collection[str] = ()) -> tuple[DeploymentObject, ...]:
         """The groups whose Machines an upgrade to this version replaces, except those with the `skipped` uids."""

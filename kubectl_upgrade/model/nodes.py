@@ -182,7 +182,7 @@ class Pdb:
 
     def shares_operator(self, other: Pdb) -> bool:
         """Whether one operator manages both, as Longhorn and Rook do with a PDB for each node."""
-        mine, theirs = ((one.namespace, one.pod_kind or one.owner) for one in (self, other))
+        mine, theirs = ((pdb.namespace, pdb.pod_kind or pdb.owner) for pdb in (self, other))
         return bool(self.owner) and mine == theirs
 
     @property

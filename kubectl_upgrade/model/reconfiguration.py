@@ -34,7 +34,7 @@ def new_settings(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ..
         if isinstance(differences, Unknown):
             yield node, differences
         else:
-            changes = tuple(one for one in differences if not (one in edits and can_be_kept(one)))
+            changes = tuple(change for change in differences if not (change in edits and can_be_kept(change)))
             if changes:
                 yield node, changes
 
@@ -42,7 +42,7 @@ def new_settings(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ..
 def new_add_ons(facts: Facts) -> tuple[Difference, ...]:
     """How CoreDNS and kube-proxy change. Manual edits are kept, so they are not included."""
     changed = changed_objects(facts)
-    return () if isinstance(changed, Unknown) else tuple(one for one in changed if not is_somebodys(one))
+    return () if isinstance(changed, Unknown) else tuple(change for change in changed if not is_somebodys(change))
 
 
 def new_names(facts: Facts) -> tuple[str, ...]:
@@ -61,8 +61,8 @@ def new_names(facts: Facts) -> tuple[str, ...]:
 
 
 def _lacking(wanted: Sequence[str], names: Sequence[str]) -> Iterator[str]:
-    found = set(map(_normalized, names))
-    return (name for name in wanted if _normalized(name) not in found)
+    present = set(map(_normalized, names))
+    return (name for name in wanted if _normalized(name) not in present)
 
 
 def _normalized(name: str) -> str:

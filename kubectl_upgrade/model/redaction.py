@@ -310,7 +310,7 @@ class Redactor:
 
     def _text(self, text: str) -> str:
         shown = redacted(text)
-        assigns_secret = any(_names_secret(found[1] or found[2]) for found in _ASSIGNMENT.finditer(shown))
+        assigns_secret = any(_names_secret(match[1] or match[2]) for match in _ASSIGNMENT.finditer(shown))
         if assigns_secret or "\n" in text.strip() or _AUTHORIZATION.search(shown):
             return self.hide(text)
         return text if shown == text else shown.replace(MASK, self.hide(text))

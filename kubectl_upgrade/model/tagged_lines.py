@@ -62,8 +62,8 @@ class Tag(Enum):
         if line.startswith(self.value):
             return line.removeprefix(self.value)
         pattern, template = _RELEASED.get(self, (None, ""))
-        found = pattern.fullmatch(line) if pattern else None
-        return found.expand(template) if found else None
+        match = pattern.fullmatch(line) if pattern else None
+        return match.expand(template) if match else None
 
     def texts(self, lines: Iterable[str]) -> list[str]:
         """What follows this tag, for each line that has it."""
@@ -71,8 +71,8 @@ class Tag(Enum):
 
     def fields(self, lines: Iterable[str]) -> list[tuple[str, ...]]:
         """The fields of each line with this tag. Truncated lines are skipped."""
-        found = (tuple(text.split(" ")) for text in self.texts(lines))
-        return [fields for fields in found if len(fields) >= _FIELDS.get(self, 1)]
+        rows = (tuple(text.split(" ")) for text in self.texts(lines))
+        return [fields for fields in rows if len(fields) >= _FIELDS.get(self, 1)]
 
 
 _FIELDS = {Tag.DOCUMENT: 3, Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2, Tag.RENEWED: 3}

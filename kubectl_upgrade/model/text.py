@@ -74,7 +74,7 @@ def visible(text: str) -> str:
 
 def escape_for_terminal(text: str) -> str:
     """Make any text safe for a terminal: control and invisible characters are escaped. Line breaks stay."""
-    return _UNSAFE_CHARACTER.sub(lambda found: f"\\u{ord(found[0]):04x}", text.replace("\t", " "))
+    return _UNSAFE_CHARACTER.sub(lambda match: f"\\u{ord(match[0]):04x}", text.replace("\t", " "))
 
 
 def encoding_of(data: bytes) -> Literal["utf-16", "utf-8-sig"]:

@@ -8,11 +8,11 @@ from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 
 def unmanaged_components(config: ClusterConfiguration | KubeadmConfig) -> dict[str, str]:
     """Each such component, with the field of kubeadm-config that says so."""
-    found = {}
+    components = {}
     if config.etcd == "external":
-        found["etcd"] = "etcd.external"
+        components["etcd"] = "etcd.external"
     if config.dns_disabled:
-        found["CoreDNS"] = "dns.disabled"
+        components["CoreDNS"] = "dns.disabled"
     if config.proxy_disabled:
-        found["kube-proxy"] = "proxy.disabled"
-    return found
+        components["kube-proxy"] = "proxy.disabled"
+    return components

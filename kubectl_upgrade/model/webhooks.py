@@ -90,6 +90,6 @@ def policy_patches(webhooks: Iterable[tuple[str, str]], policy: str) -> list[str
     for configuration, name in webhooks:
         entries.setdefault(configuration, []).append({"name": name, "failurePolicy": policy})
     return [
-        shlex.join(("kubectl", "patch", name, "-p", json.dumps({"webhooks": found}, separators=(",", ":"))))
-        for name, found in entries.items()
+        shlex.join(("kubectl", "patch", name, "-p", json.dumps({"webhooks": patches}, separators=(",", ":"))))
+        for name, patches in entries.items()
     ]

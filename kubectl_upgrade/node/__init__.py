@@ -67,10 +67,10 @@ def inline_libraries(script: str) -> str:
 
 def bundle() -> dict[str, bytes]:
     """The files that are installed on a node, by path inside the bundle: helper.sh, actions/*.sh, lib/*.sh."""
-    found = {"helper.sh": _HERE.joinpath("helper.sh").read_bytes()}
-    found |= {f"actions/{file.name}": file.read_bytes() for file in _scripts_below(_HERE / "actions")}
-    found |= {f"lib/{name}": file.read_bytes() for name, file in _libraries().items()}
-    return dict(sorted(found.items()))
+    contents = {"helper.sh": _HERE.joinpath("helper.sh").read_bytes()}
+    contents |= {f"actions/{file.name}": file.read_bytes() for file in _scripts_below(_HERE / "actions")}
+    contents |= {f"lib/{name}": file.read_bytes() for name, file in _libraries().items()}
+    return dict(sorted(contents.items()))
 
 
 def scripts_for(actions: Iterable[str], *, facts: Iterable[str] = (), families: Collection[str] = ()) -> dict[str, str]:

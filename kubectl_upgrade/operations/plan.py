@@ -168,7 +168,7 @@ async def _with_surge(
             f"--surge could not find the Deployments with one replica: {error.message}",
             fix="bind the ClusterRole upgrade-cp-surge that `kubectl upgrade-cp rbac` prints, or plan without --surge",
         ) from error
-    names = tuple(one.name for one in drained_single_replicas(facts, context) if not one.obstacle)
+    names = tuple(replica.name for replica in drained_single_replicas(facts, context) if not replica.obstacle)
     return facts, replace(context, surge=frozenset(names)), replace(options, surged=names)
 
 

@@ -42,7 +42,9 @@ from kubectl_upgrade.world import World
 def stages_to_prepare(hop: Hop) -> list[Stage]:
     """The stages of a plan's first hop that `prepare` runs."""
     return [
-        stage for stage in takewhile(lambda one: one.is_non_disruptive, hop.stages) if not stage.steps_of(BackupEtcd)
+        stage
+        for stage in takewhile(lambda stage: stage.is_non_disruptive, hop.stages)
+        if not stage.steps_of(BackupEtcd)
     ]
 
 
@@ -116,7 +118,7 @@ class Preparation:
     def _forecast_follows(self, hop: Hop, stage: Stage, target: NodeTarget) -> bool:
         stages = stages_to_prepare(hop)
         later = stages[stages.index(stage) + 1 :]
-        return any(one.steps_of(ForecastDrains) and target in targets_of(self.plan, hop, one) for one in later)
+        return any(other.steps_of(ForecastDrains) and target in targets_of(self.plan, hop, other) for other in later)
 
     async def _prepare(self, hop: Hop, stage: Stage, target: Target) -> None:
         if isinstance(target, WholeCluster):

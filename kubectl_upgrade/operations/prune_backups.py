@@ -28,39 +28,47 @@ class Pruning:
         return {backup.name for backup in self.backups} | {copy.name for _, copy in self.repair_copies}
 
 
-def choose_pruning(found: FoundBackups, names: Sequence[str], older_than_days: int | None, now: datetime) -> Pruning:
+def choose_pruning(stored: FoundBackups, names: Sequence[str], older_than_days: int | None, now: datetime) -> Pruning:
     """Select by age or by name. Without either, select the backups of runs that no rollback needs."""
     if older_than_days is not None:
-        return Pruning([backup for backup in found.backups if now.timestamp() - backup.made >= older_than_days * _DAY])
+        return Pruning([backup for backup in stored.backups if now.timestamp() - backup.made >= older_than_days * _DAY])
     if names:
-        copies = [(node, copy) for node, copy in found.repair_copies if copy.name in names]
+        copies = [(node, copy) for node, copy in stored.repair_copies if copy.name in names]
         copy_names = {copy.name for _, copy in copies}
-        return Pruning(_find_by_name(found, [name for name in names if name not in copy_names]), copies)
-    spared = [one for one in found.backups if one.on_demand and any(part.complete for part in one.parts.values())]
-    return Pruning([backup for backup in found.backups if not backup.needed and backup not in spared], spared=spared)
+        return Pruning(_find_by_name(stored, [name for name in names if name not in copy_names]), copies)
+    spared = [
+        backup for backup in stored.backups if backup.on_demand and any(part.complete for part in backup.parts.values())
+    ]
+    return Pruning([backup for backup in stored.backups if not backup.needed and backup not in spared], spared=spared)
 
 
-def _find_by_name(found: FoundBackups, names: Sequence[str]) -> list[StoredBackup]:
+def _find_by_name(stored: FoundBackups, names: Sequence[str]) -> list[StoredBackup]:
     """The backups with these names, or of these runs. Raises UsageError if a name matches no backup."""
     chosen = []
     for name in names:
-        matching = [one for one in found.backups if name == one.name or ("-" not in name and one.name[:8] == name[:8])]
+        matching = [
+            backup
+            for backup in stored.backups
+            if name == backup.name or ("-" not in name and backup.name[:8] == name[:8])
+        ]
         if not matching:
-            where = "reachable " if found.unknown else ""
-            known = dict.fromkeys([*(one.name for one in found.backups), *(one.name for _, one in found.repair_copies)])
+            where = "reachable " if stored.unknown else ""
+            known = dict.fromkeys(
+                [*(backup.name for backup in stored.backups), *(copy.name for _, copy in stored.repair_copies)]
+            )
             raise UsageError(
                 f"no {where}control plane has a backup {name}", fix=f"available backups: {', '.join(known) or 'none'}"
             )
-        chosen += [one for one in matching if one not in chosen]
+        chosen += [backup for backup in matching if backup not in chosen]
     return chosen
 
 
-def describe_losses(found: FoundBackups, chosen: Sequence[StoredBackup]) -> Iterator[str]:
+def describe_losses(stored: FoundBackups, chosen: Sequence[StoredBackup]) -> Iterator[str]:
     """Warnings about what will no longer be possible without these backups."""
-    kept = [backup for backup in found.backups if backup not in chosen]
+    kept = [backup for backup in stored.backups if backup not in chosen]
     for rollback in dict.fromkeys(backup.rollback for backup in chosen if backup.needed):
         if rollback is not None and rollback not in [backup.rollback for backup in kept if backup.needed]:
             yield f"Without them, you cannot roll back from {rollback[0]} to {rollback[1]}."
     if not any(backup.complete for backup in kept):
-        where = " on the reachable control planes" if found.unknown else ""
+        where = " on the reachable control planes" if stored.unknown else ""
         yield f"No backup will be left{where} for disaster recovery."

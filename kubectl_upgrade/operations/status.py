@@ -137,7 +137,7 @@ class ShownNodes:
         else:
             labelled = await read_nodes(world.cluster, RUN_LABEL)
             others = [
-                await read_node(world.cluster, name) for name in sorted(self._names - {one.name for one in labelled})
+                await read_node(world.cluster, name) for name in sorted(self._names - {node.name for node in labelled})
             ]
             nodes = tuple(sorted((*labelled, *filter(None, others)), key=lambda node: node.name))
         self.cluster |= {node.name: node for node in nodes}
@@ -181,13 +181,13 @@ async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | 
     objects = {node.name: node for node in nodes}
     fences = _fences(hosts)
     run = held.run if held is not None else min((fence.run for fence in fences), default="")
-    open_steps = _open_steps(held, [one for one in known if one.run == run])
-    found = tuple(_node(name, host, objects.get(name), open_steps.get(name, "")) for name, host in hosts.items())
+    open_steps = _open_steps(held, [known_run for known_run in known if known_run.run == run])
+    statuses = tuple(_node(name, host, objects.get(name), open_steps.get(name, "")) for name, host in hosts.items())
     if plan is not None and held is not None and held.plan != digest(plan):
         file, plan = "", None
     journal = _own_journal(run, known, held, fences)
     evidence = Evidence(run=run, api_answers=api == "answers", held=held, journal=journal, file=file)
-    status = replace(await _status(world, api, found, evidence), first_step=emulating)
+    status = replace(await _status(world, api, statuses, evidence), first_step=emulating)
     if api != "answers":
         return status
     plan = plan or evidence.plan
@@ -232,7 +232,7 @@ def _own_journal(
     run: str, known: Sequence[KnownRun], held: lock.Holder | None, fences: Sequence[RunRecord]
 ) -> JournalState | None:
     """The local journal of the run, unless the lock or a fence shows that another client has taken it over."""
-    own = next((one for one in known if one.run == run), None)
+    own = next((known_run for known_run in known if known_run.run == run), None)
     if own is None or (held is not None and held.nonce_hash != lock.hash_nonce(own.nonce)):
         return None
     past, owner = JournalState.of(own.entries), lock.owner(own.nonce)
@@ -263,7 +263,7 @@ def _open_steps(held: lock.Holder | None, own: Sequence[KnownRun]) -> dict[str, 
     steps = [held.step] if held is not None else []
     for run in own:
         steps += JournalState.of(run.entries).steps_open
-    return {one.target: one.step for one in StepId.among(steps)}
+    return {step_id.target: step_id.step for step_id in StepId.among(steps)}
 
 
 def _doing(step: str, *, answers: bool) -> str:

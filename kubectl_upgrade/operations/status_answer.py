@@ -71,40 +71,40 @@ def _load(text: str) -> Plan | None:
     return None
 
 
-async def answer_of(world: World, found: Evidence) -> Answer:
+async def answer_of(world: World, evidence: Evidence) -> Answer:
     """Interpret the evidence. A state that it does not prove is `unknown`."""
-    if not found.run:
-        if found.api_answers:
+    if not evidence.run:
+        if evidence.api_answers:
             return Answer(state="none", advice=("to start a run: kubectl upgrade-cp plan",))
         reason = "the lock cannot be read without the API, and no node that answers is held by a run"
         return Answer(state="unknown", reason=reason, advice=(f"if the API stays unavailable: {PLAN_REPAIR}",))
-    last, progress = _last_apply(found), _progress(found)
+    last, progress = _last_apply(evidence), _progress(evidence)
     answer = Answer(state=last.state, reason=last.reason, since=last.ended)
-    if any(record and record.ending == "aborted" for record in (found.held, found.journal)):
+    if any(record and record.ending == "aborted" for record in (evidence.held, evidence.journal)):
         answer = Answer(state="aborting", reason=lock.ABORTING)
     elif last.state == "running":
-        answer = await _without_stop(world, found)
+        answer = await _without_stop(world, evidence)
     if progress:
         answer = replace(answer, nodes_done=progress.done, nodes_planned=progress.planned)
-    return replace(answer, advice=_advice(found, answer.state, resumable=last.resumable))
+    return replace(answer, advice=_advice(evidence, answer.state, resumable=last.resumable))
 
 
-def _last_apply(found: Evidence) -> LastApply:
+def _last_apply(evidence: Evidence) -> LastApply:
     """The journal also has a stop that could not be written to the lock."""
-    held = found.held
+    held = evidence.held
     if held and held.last_apply and held.last_apply.state != "running":
         return held.last_apply
     campaign = held.campaign if held else None
     if campaign and campaign.state != "manual" and campaign.at:
         return LastApply(state=campaign.state, reason=campaign.message)
-    return found.journal.last_apply if found.journal else LastApply()
+    return evidence.journal.last_apply if evidence.journal else LastApply()
 
 
-async def _without_stop(world: World, found: Evidence) -> Answer:
+async def _without_stop(world: World, evidence: Evidence) -> Answer:
     """A client that is killed records nothing, so only a recent write proves that it is running."""
-    held = found.held
+    held = evidence.held
     if held is None:
-        why = "the run holds nodes, but no lock" if found.api_answers else "the lock cannot be read without the API"
+        why = "the run holds nodes, but no lock" if evidence.api_answers else "the lock cannot be read without the API"
         return Answer(state="unknown", reason=f"apply may be running or may have stopped: {why}")
     seen = await _last_seen(world)
     if seen and abs((world.clock.now() - seen).total_seconds()) <= _ALIVE_SECONDS:
@@ -123,29 +123,31 @@ async def _last_seen(world: World) -> datetime | None:
     return None
 
 
-def _progress(found: Evidence) -> lock.Progress | None:
-    if found.held and found.held.progress:
-        return found.held.progress
-    if found.journal and found.plan:
-        targets = last_changes(found.plan)
-        return lock.Progress(found.journal.count_done(targets), len(targets))
+def _progress(evidence: Evidence) -> lock.Progress | None:
+    if evidence.held and evidence.held.progress:
+        return evidence.held.progress
+    if evidence.journal and evidence.plan:
+        targets = last_changes(evidence.plan)
+        return lock.Progress(evidence.journal.count_done(targets), len(targets))
     return None
 
 
-def _advice(found: Evidence, state: State, *, resumable: bool) -> tuple[str, ...]:
-    own = found.journal.last_apply.command if found.journal else None
-    command = found.held.command_to_continue(own) if found.held else own or ApplyCommand(take_over=found.run[:8])
-    command = replace(command, file=found.file or command.file)
+def _advice(evidence: Evidence, state: State, *, resumable: bool) -> tuple[str, ...]:
+    own = evidence.journal.last_apply.command if evidence.journal else None
+    command = (
+        evidence.held.command_to_continue(own) if evidence.held else own or ApplyCommand(take_over=evidence.run[:8])
+    )
+    command = replace(command, file=evidence.file or command.file)
     purpose = "if abort is no longer running, to finish it" if state == "aborting" else "to end the run"
     end = f"{purpose}: kubectl upgrade-cp abort"
     if own is None:
-        end += f" --run {found.run[:8]} {quote(command.file)}"
+        end += f" --run {evidence.run[:8]} {quote(command.file)}"
     if state == "aborting" or not resumable:
         return (end,)
     how = "its operator can continue; to take it over instead" if command.take_over else "to continue"
     resume = f"{_WHEN.get(state, '')}{how}: {command}"
     if state == "running":
         return "to follow it: kubectl upgrade-cp status --watch", resume
-    if own is None and not (found.held and found.held.last_apply):
+    if own is None and not (evidence.held and evidence.held.last_apply):
         return resume, "its flags, such as --only and --backup-to, are not known here, so add them", end
     return resume, end

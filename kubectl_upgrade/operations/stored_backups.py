@@ -88,11 +88,11 @@ async def find_backups(world: World) -> FoundBackups:
     images = [pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver"]
     newest = max(filter(None, map(image_version, images)), default=None)
     hosts = await probe_nodes(world, nodes, ("identity", "backups", "repair-copies"))
-    found = {name: _backups(name, host, cluster_ca) for name, host in hosts.items()}
-    known = {name: own for name, own in found.items() if not isinstance(own, Unknown)}
+    backups_by_node = {name: _backups(name, host, cluster_ca) for name, host in hosts.items()}
+    known = {name: own for name, own in backups_by_node.items() if not isinstance(own, Unknown)}
     names = dict.fromkeys(backup.name for own in known.values() for backup in own)
     # without the current version, keep every backup: a rollback might need any of them
-    needed = frozenset(names) if newest is None else needed_backups(newest, found)
+    needed = frozenset(names) if newest is None else needed_backups(newest, backups_by_node)
     backups = [
         StoredBackup(
             name=name,
@@ -101,7 +101,7 @@ async def find_backups(world: World) -> FoundBackups:
         )
         for name in names
     ]
-    unknown = {name: own.reason for name, own in found.items() if isinstance(own, Unknown)}
+    unknown = {name: own.reason for name, own in backups_by_node.items() if isinstance(own, Unknown)}
     copies = {name: host.repair_copies for name, host in hosts.items() if name in known and isinstance(host, HostFacts)}
     unknown |= {
         name: f"the copies of repairs: {own.reason}" for name, own in copies.items() if isinstance(own, Unknown)
@@ -127,19 +127,19 @@ def _backups(name: str, host: Maybe[HostFacts], cluster_ca: str) -> Maybe[tuple[
 
 
 async def delete_backups(
-    world: World, found: FoundBackups, names: Collection[str], stop: Stop, notify: Callable[[str], None]
+    world: World, stored: FoundBackups, names: Collection[str], stop: Stop, notify: Callable[[str], None]
 ) -> None:
     """Delete these backups and copies of repairs. Raises LockedError if a run holds the lock or has fenced a node."""
     await require_no_run(world)
     stop.finishes_step = True
-    chosen = [backup for backup in found.backups if backup.name in names]
-    parts = {node: [backup.name for backup in chosen if node in backup.parts] for node in found.machines}
-    for owner, name in dict.fromkeys((owner, copy.name) for owner, copy in found.repair_copies if copy.name in names):
+    chosen = [backup for backup in stored.backups if backup.name in names]
+    parts = {node: [backup.name for backup in chosen if node in backup.parts] for node in stored.machines}
+    for owner, name in dict.fromkeys((owner, copy.name) for owner, copy in stored.repair_copies if copy.name in names):
         parts[owner].append(name)
 
     async def delete(node: str) -> None:
-        machine = found.machines[node]
-        opened = await open_node(world, machine, found.ca_hash, stop)
+        machine = stored.machines[node]
+        opened = await open_node(world, machine, stored.ca_hash, stop)
         try:
             for first in range(0, len(parts[node]), _AT_ONCE):
                 if stop.reason:

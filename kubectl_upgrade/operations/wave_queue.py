@@ -14,18 +14,18 @@ _URGENT = ("running", "failed")
 _NOT_RESUMED = {"failed", "blocked", "unreachable", "stale", "invalid"}
 
 
-def needs_apply(found: ClusterState, campaign: Campaign | None) -> bool:
+def needs_apply(cluster: ClusterState, campaign: Campaign | None) -> bool:
     """Is there anything for `apply` to do? The cluster's own run checks this again before it changes anything."""
-    if campaign is None and found.campaign:
+    if campaign is None and cluster.campaign:
         return False  # forgetting --campaign must not pass the pauses of a whole fleet, or reboot it again
-    if found.state in {"paused", "failed"}:
-        return campaign is not None and found.approval in campaign.approved
-    return found.state in {"pending", "running", "waiting", "unreachable"}
+    if cluster.state in {"paused", "failed"}:
+        return campaign is not None and cluster.approval in campaign.approved
+    return cluster.state in {"pending", "running", "waiting", "unreachable"}
 
 
-def needs_prepare(found: ClusterState) -> bool:
+def needs_prepare(cluster: ClusterState) -> bool:
     """Can the cluster be prepared? A maintenance that is done may be wanted again, under another campaign."""
-    return found.state in {"pending", "unreachable", "aborted"} or (found.state == "done" and found.repeatable)
+    return cluster.state in {"pending", "unreachable", "aborted"} or (cluster.state == "done" and cluster.repeatable)
 
 
 class WaveQueue:
@@ -48,7 +48,7 @@ class WaveQueue:
 
         So does an interrupted run whose API server is unavailable: it may have failed without being able to record it.
         """
-        return [name for name, found in self.states.items() if found.state in _URGENT and found.changed]
+        return [name for name, cluster in self.states.items() if cluster.state in _URGENT and cluster.changed]
 
     @property
     def halted(self) -> bool:
@@ -61,25 +61,25 @@ class WaveQueue:
             return None
         return self._queue.popleft()
 
-    def finish(self, context: str, found: ClusterState) -> None:
+    def finish(self, context: str, cluster: ClusterState) -> None:
         """Record how a cluster's run has ended. An unfinished run that could not even be resumed counts as failed."""
         before = self.states[context]
         unfinished = before.state == "running" or (before.state == "failed" and before.changed)
-        if unfinished and found.state in _NOT_RESUMED:
-            found = replace(found, state="failed", changed=True)
-        self.states[context] = found
+        if unfinished and cluster.state in _NOT_RESUMED:
+            cluster = replace(cluster, state="failed", changed=True)
+        self.states[context] = cluster
 
     def put_back(self, context: str) -> None:
         """Undo `take` for a cluster that could not be started."""
         self._queue.appendleft(context)
 
 
-def _rank(found: ClusterState) -> tuple[bool, int]:
+def _rank(cluster: ClusterState) -> tuple[bool, int]:
     """Unfinished runs come first, and closed windows last, as they may open meanwhile.
 
     An unreachable cluster keeps its place among those that have not started. If it is only rebooting in an interrupted
     run, it started before them, and so comes before them again.
     """
     order = (*_URGENT, "paused", "waiting")
-    closed = found.opens is not None and found.state not in _URGENT
-    return closed, order.index(found.state) if found.state in order else len(order)
+    closed = cluster.opens is not None and cluster.state not in _URGENT
+    return closed, order.index(cluster.state) if cluster.state in order else len(order)

@@ -81,4 +81,7 @@ async def _run_in_fences(world: World, plan: Plan) -> str:
     """The run that holds a control plane. It may be the reason why the API server does not answer."""
     hosts = await probe_hosts(world.nodes, [machine(node) for node in plan.control_planes], ("run",))
     records = (host.run for host in hosts.values() if isinstance(host, HostFacts))
-    return next((one.run for one in records if isinstance(one, RunRecord) and one.run not in {"", PREPARE_RUN_ID}), "")
+    return next(
+        (record.run for record in records if isinstance(record, RunRecord) and record.run not in {"", PREPARE_RUN_ID}),
+        "",
+    )

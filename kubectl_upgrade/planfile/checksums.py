@@ -137,12 +137,12 @@ def generated_target_counts(file: bytes) -> dict[str, int]:
 
 def target_counts(plan: Plan) -> dict[str, int]:
     """For each step, and each option that slows a stage down, to how many targets it applies. Each hop counts."""
-    found: dict[str, set[tuple[str, str]]] = {}
+    targets_by_name: dict[str, set[tuple[str, str]]] = {}
     for hop, stage, targets in stages_of(plan):
         in_hop = {(str(hop.to), target.name) for target in targets}
         for name in (*(planned.step.NAME for planned in stage.steps), *_brakes(stage)):
-            found.setdefault(name, set()).update(in_hop)
-    return {name: len(targets) for name, targets in found.items()}
+            targets_by_name.setdefault(name, set()).update(in_hop)
+    return {name: len(targets) for name, targets in targets_by_name.items()}
 
 
 def _brakes(stage: Stage) -> Iterator[str]:

@@ -93,15 +93,15 @@ def _cluster(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Drift]:
     if facts.kubeadm_config.kubernetes_version not in _cluster_versions(plan, progress):
         yield Drift("cluster.from", str(plan.cluster.from_), str(facts.kubeadm_config.kubernetes_version))
     first = plan.control_planes[0].versions.kube_proxy
-    found = None if isinstance(facts.kube_proxy, Unknown) else facts.kube_proxy
+    current = None if isinstance(facts.kube_proxy, Unknown) else facts.kube_proxy
     # kubeadm upgrades kube-proxy together with the last control plane
-    if first is None or found is None:
+    if first is None or current is None:
         may_change = False
     else:
         low, high = sorted((first, plan.cluster.to))
-        may_change = bool(progress.changed) and low <= found <= high
+        may_change = bool(progress.changed) and low <= current <= high
     if not may_change:
-        yield from _compare("controlPlanes.versions.kube_proxy", first, found)
+        yield from _compare("controlPlanes.versions.kube_proxy", first, current)
 
 
 def _configuration(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Drift]:
@@ -154,7 +154,7 @@ def _cluster_versions(plan: Plan, progress: Progress) -> set[Version]:
         upgraded_elsewhere = _upgraded_elsewhere(plan)
         return {plan.cluster.from_, first, *upgraded_elsewhere} if upgraded_elsewhere else {plan.cluster.from_}
     allowed = {plan.cluster.from_, *_upgraded_elsewhere(plan)}
-    applied = {one.hop for one in map(StepId.parse, progress.steps_done) if one.step == "kubeadm-apply"}
+    applied = {step_id.hop for step_id in map(StepId.parse, progress.steps_done) if step_id.step == "kubeadm-apply"}
     for hop in plan.hops:
         if str(hop.to) not in applied:
             return allowed | {hop.to}
@@ -192,8 +192,10 @@ def _control_plane(plan: Plan, entry: ControlPlane, facts: Facts, progress: Prog
 
 def _versions(entry: ControlPlane, facts: Facts, node: NodeObject, want: Expected) -> Iterator[Drift]:
     images = {pod.component: image_version(pod.image) for pod in facts.static_pods if pod.node == entry.name}
-    found = {name: images.get(component) for component, name in zip(CONTROL_PLANE_COMPONENTS, _COMPONENTS, strict=True)}
-    for name, now in {**found, "kubelet": node.kubelet}.items():
+    running = {
+        name: images.get(component) for component, name in zip(CONTROL_PLANE_COMPONENTS, _COMPONENTS, strict=True)
+    }
+    for name, now in {**running, "kubelet": node.kubelet}.items():
         allowed = want.allowed[name]
         # a static pod may be missing briefly while its node is upgraded; wait steps and health gates cover that
         restarting = now is None and len(allowed) > 1

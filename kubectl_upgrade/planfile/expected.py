@@ -51,7 +51,7 @@ class Expected:
 def expected_state(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
     """Replay the node's steps in order. Completed steps have changed their fields, and the next step may have."""
     versions = entry.versions
-    found = Expected(
+    expected = Expected(
         {
             "repository": (entry.repository,),
             "kubelet": (versions.kubelet,),
@@ -61,37 +61,37 @@ def expected_state(plan: Plan, entry: ControlPlane, progress: Progress) -> Expec
         }
     )
     if entry.name not in progress.changed:
-        return found
+        return expected
     for step_id, step in _changing(plan, entry):
         if step.action(entry, plan.cluster_configuration) is None:
             continue
         done = str(step_id) in progress.steps_done
         if not done and not step.RUNS_BEFORE_TURN and str(step_id.target_id) in progress.awaiting_turn:
-            found.awaits_turn = True
+            expected.awaits_turn = True
             break
-        for pin in step.CHANGES & found.allowed.keys():
-            _move(found, pin, step, exclusive=done and _old_value_is_gone(pin, step_id, progress))
+        for pin in step.CHANGES & expected.allowed.keys():
+            _move(expected, pin, step, exclusive=done and _old_value_is_gone(pin, step_id, progress))
         if not done:
-            found.moving |= step.CHANGES
+            expected.moving |= step.CHANGES
             break
-        found.rewritten = found.rewritten or "manifests" in step.CHANGES
-    return found
+        expected.rewritten = expected.rewritten or "manifests" in step.CHANGES
+    return expected
 
 
 def changed_in_turn(plan: Plan, progress: Progress) -> frozenset[str]:
     """The nodes that the run has changed, without the control planes that have only prepared."""
     return progress.changed - {
-        one.name for one in plan.control_planes if expected_state(plan, one, progress).awaits_turn
+        node.name for node in plan.control_planes if expected_state(plan, node, progress).awaits_turn
     }
 
 
-def _move(found: Expected, pin: str, step: Step, *, exclusive: bool) -> None:
+def _move(expected: Expected, pin: str, step: Step, *, exclusive: bool) -> None:
     """Allow the value that a step sets, and only that if `exclusive`. A repository for all minors (`none`) stays."""
-    if pin == "repository" and found.allowed[pin] == ("none",):
+    if pin == "repository" and expected.allowed[pin] == ("none",):
         return
     version: Version = step.version  # type: ignore[attr-defined]  # every step that changes these pins has one
     value = version.line if pin == "repository" else version
-    found.allowed[pin] = (value,) if exclusive else (*found.allowed[pin], value)
+    expected.allowed[pin] = (value,) if exclusive else (*expected.allowed[pin], value)
 
 
 def _old_value_is_gone(pin: str, step_id: StepId, progress: Progress) -> bool:

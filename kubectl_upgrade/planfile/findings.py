@@ -51,7 +51,10 @@ def expand_findings(data: object, problems: list[Problem]) -> tuple[PreflightEnt
     findings: tuple[PreflightFinding, ...] = decoder(tuple[PreflightFinding, ...])(data, ("preflight",), problems)
     if len(problems) > known:
         return ()
-    if sum(len(one.nodes) * len("\n".join((one.message, one.fix, *one.diff))) for one in findings) > _MAX_CHARACTERS:
+    if (
+        sum(len(finding.nodes) * len("\n".join((finding.message, finding.fix, *finding.diff))) for finding in findings)
+        > _MAX_CHARACTERS
+    ):
         problems.append(Problem(("preflight",), f"the findings of all nodes exceed {_MAX_CHARACTERS} characters"))
         return ()
     entries: list[PreflightEntry] = []

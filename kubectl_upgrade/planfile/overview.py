@@ -125,7 +125,7 @@ def _etcd(plan: Plan) -> str:
     if not plan.is_maintenance and target is None:
         return f"{now} -> the version that kubeadm {plan.cluster.to} installs"
     # kubeadm never installs an older etcd
-    if plan.is_maintenance or target is None or all((etcd_version(one) or target) >= target for one in running):
+    if plan.is_maintenance or target is None or all((etcd_version(tag) or target) >= target for tag in running):
         return now
     return f"{now} -> {target.bare}"
 

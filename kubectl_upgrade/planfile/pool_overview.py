@@ -36,7 +36,7 @@ def pool_rows(plan: Plan) -> dict[str, str]:
 def _with_selector(plan: Plan, pool: str) -> str:
     if not plan.pool_selectors:
         return pool
-    selector = next((one.selector for one in plan.pool_selectors if one.pool == pool), "matched by no selector")
+    selector = next((rule.selector for rule in plan.pool_selectors if rule.pool == pool), "matched by no selector")
     return f"{pool} ({selector})"
 
 

@@ -103,10 +103,12 @@ def _need_plan(document: Document, name: str) -> None:
 
 def _unknown_format(document: Document) -> list[Problem]:
     """Report an unknown apiVersion. The rest of such a file is not checked: its fields may have another meaning."""
-    found = document.data.get("apiVersion", API_VERSION) if isinstance(document.data, dict) else API_VERSION
-    if found == API_VERSION:
+    api_version = document.data.get("apiVersion", API_VERSION) if isinstance(document.data, dict) else API_VERSION
+    if api_version == API_VERSION:
         return []
-    message = f"version {__version__} of this tool cannot read the format {quote_value(found)}; it reads {API_VERSION}"
+    message = (
+        f"version {__version__} of this tool cannot read the format {quote_value(api_version)}; it reads {API_VERSION}"
+    )
     return [Problem(("apiVersion",), message)]
 
 

@@ -50,7 +50,7 @@ def sequences(hop: Hop, control_planes: Sequence[str]) -> Iterator[StageSequence
 
 def sequence_of(hop: Hop, stage: Stage, control_planes: Sequence[str]) -> StageSequence | None:
     """The sequence that the stage belongs to, if any."""
-    return next((one for one in sequences(hop, control_planes) if stage in one.stages), None)
+    return next((sequence for sequence in sequences(hop, control_planes) if stage in sequence.stages), None)
 
 
 def window_seconds_needed(stage: Stage, sequence: StageSequence | None) -> int:

@@ -57,17 +57,21 @@ def managed_skipped(plan: Plan, facts: Facts, changed: frozenset[str]) -> Iterat
     """
     if facts.machines.unread:
         return
-    found: dict[tuple[str, str, str], tuple[str, Version | None, str]] = {
-        ("MachineDeployment", one.namespace, one.name): (one.uid, one.version, one.paused)
-        for one in facts.machines.deployments
+    current: dict[tuple[str, str, str], tuple[str, Version | None, str]] = {
+        ("MachineDeployment", deployment.namespace, deployment.name): (
+            deployment.uid,
+            deployment.version,
+            deployment.paused,
+        )
+        for deployment in facts.machines.deployments
     }
-    found |= {
-        ("Cluster", one.namespace, one.name): (one.uid, one.topology, _ITSELF if one.paused else "")
-        for one in facts.machines.topologies
+    current |= {
+        ("Cluster", cluster.namespace, cluster.name): (cluster.uid, cluster.topology, _ITSELF if cluster.paused else "")
+        for cluster in facts.machines.topologies
     }
     for kind, entries in (("MachineDeployment", plan.machine_deployments), ("Cluster", plan.cluster_topologies)):
         for entry in entries:
-            now = found.get((kind, entry.namespace, entry.name))
+            now = current.get((kind, entry.namespace, entry.name))
             why = _why_skipped(plan, entry, now, changed)
             if why:
                 yield Managed.of(entry).name, why
@@ -81,8 +85,10 @@ def _why_skipped(
 ) -> str:
     started = Managed.of(entry).name in changed
     if isinstance(entry, MachineDeployment) and entry.topology:
-        clusters = (one for one in plan.cluster_topologies if Managed.of(one).name in changed)
-        started = any((one.namespace, f"Cluster/{one.name}") == (entry.namespace, entry.owner) for one in clusters)
+        clusters = (cluster for cluster in plan.cluster_topologies if Managed.of(cluster).name in changed)
+        started = any(
+            (cluster.namespace, f"Cluster/{cluster.name}") == (entry.namespace, entry.owner) for cluster in clusters
+        )
     if now is None:
         return "" if started else "has left the cluster"
     uid, version, paused = now

@@ -45,8 +45,8 @@ def stages_of(plan: Plan) -> Iterator[tuple[Hop, Stage, tuple[Target, ...]]]:
 def last_changes(plan: Plan) -> frozenset[str]:
     """For each node that the plan changes, the `hop/stage/target` after which it is done."""
     names = {node.name for node in node_targets(plan)}
-    last = {one.target.name: one for one in stage_targets(plan) if one.stage.changes_targets}
-    return frozenset(str(one) for name, one in last.items() if name in names)
+    last = {visit.target.name: visit for visit in stage_targets(plan) if visit.stage.changes_targets}
+    return frozenset(str(visit) for name, visit in last.items() if name in names)
 
 
 def node_targets(plan: Plan) -> tuple[NodeTarget, ...]:

@@ -99,8 +99,8 @@ def _unpacked_trailer(text: str) -> Trailer:
 
 
 def _old_trailer(text: str) -> Trailer:
-    before, found, parts = text.rpartition(_OLD_PARTS)
-    if not found:
+    before, separator, parts = text.rpartition(_OLD_PARTS)
+    if not separator:
         return Trailer(None, {}, [])
     details = dict(_ENTRY.findall(before.partition(_OLD_DETAILS)[2]))
     if details and details.pop(_ALL, "") != checksum(details):

@@ -103,7 +103,9 @@ def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = 
     does = step_titles(type(planned.step) for planned in stage.steps)
     lines = [f"{_describe_targets(stage, targets)}{_describe_concurrency(stage, targets)}: {does}."]
     lines += [*_reasons(stage, upgrade=upgrade), *_workarounds(stage)]
-    left = [one.pool.programs for one in targets if isinstance(one, Worker) and one.pool.programs is not None]
+    left = [
+        worker.pool.programs for worker in targets if isinstance(worker, Worker) and worker.pool.programs is not None
+    ]
     if left and stage.steps_of(InstallKubelet):
         lines.append(f"The kubelets are upgraded already, but kubeadm, kubectl or a package is still at {min(left)}.")
     lines += _limits(stage)

@@ -150,24 +150,28 @@ def _ignored_errors(facts: Facts, check_results: Sequence[CheckResult]) -> Mappi
     """Node → the kubeadm errors that steps may ignore there, because a finding for that node or for the whole cluster
     is waived. A worker that was not probed is assumed to have the findings of the others.
     """
-    found = [(one.check, one.finding.node) for one in check_results if one.finding and one.result == "waived"]
+    waived = [
+        (outcome.check, outcome.finding.node)
+        for outcome in check_results
+        if outcome.finding and outcome.result == "waived"
+    ]
     ignored = {}
     for node in facts.linux:
         seen = isinstance(facts.hosts.get(node.name), HostFacts)
-        checks = [check for check, where in found if not seen or where in {None, node.name}]
+        checks = [check for check, where in waived if not seen or where in {None, node.name}]
         ignored[node.name] = tuple(sorted({error for check in checks for error in CHECKS[check].kubeadm_errors}))
     return ignored
 
 
 def _preflight(check_results: Sequence[CheckResult]) -> Iterator[PreflightEntry]:
     """The findings of the checks. Checks that passed are omitted, so that a reviewer reads only what matters."""
-    for one in check_results:
-        if one.finding is not None:
+    for outcome in check_results:
+        if outcome.finding is not None:
             yield PreflightEntry(
-                check=one.check,
-                result=one.result,
-                node=one.finding.node,
-                message=visible(one.finding.message),
-                fix=visible(one.finding.fix),
-                diff=tuple(map(visible, one.finding.diff)),
+                check=outcome.check,
+                result=outcome.result,
+                node=outcome.finding.node,
+                message=visible(outcome.finding.message),
+                fix=visible(outcome.finding.fix),
+                diff=tuple(map(visible, outcome.finding.diff)),
             )

@@ -25,7 +25,7 @@ def backups_of(hosts: Mapping[str, Maybe[HostFacts]], names: Sequence[str]) -> d
 
 
 def choose_backups(
-    newest: Version, found: Mapping[str, Maybe[tuple[Backup, ...]]], short_run_id: str = ""
+    newest: Version, backups_by_node: Mapping[str, Maybe[tuple[Backup, ...]]], short_run_id: str = ""
 ) -> Mapping[str, Backup]:
     """Choose each control plane's newest backup from before the last upgrade. All must have the same version, and one
     must contain kubeadm's ConfigMaps and add-ons.
@@ -34,26 +34,32 @@ def choose_backups(
     when there is nothing to undo, or when a control plane has no such backup.
     """
     if not short_run_id:
-        _require_upgrade([one for own in found.values() if not isinstance(own, Unknown) for one in own], newest)
+        _require_upgrade(
+            [backup for own in backups_by_node.values() if not isinstance(own, Unknown) for backup in own], newest
+        )
     chosen: dict[str, Backup] = {}
     missing: list[str] = []
-    for name, own in found.items():
+    for name, own in backups_by_node.items():
         if isinstance(own, Unknown):
             missing.append(f"  {name}: {own.reason}")
             continue
-        fitting = [one for one in own if _has_earlier_version(one, newest) and one.name.startswith(short_run_id)]
+        fitting = [
+            backup for backup in own if _has_earlier_version(backup, newest) and backup.name.startswith(short_run_id)
+        ]
         if fitting:
             chosen[name] = fitting[-1]
         elif own:
-            missing.append(f"  {name} has no backup that fits this rollback, only {', '.join(one.name for one in own)}")
+            missing.append(
+                f"  {name} has no backup that fits this rollback, only {', '.join(backup.name for backup in own)}"
+            )
         else:
             missing.append(f"  {name} has no backup")
     if not missing and not _is_consistent(chosen.values()):
-        chosen = ({} if short_run_id else _of_first_run(found, newest)) or chosen
+        chosen = ({} if short_run_id else _of_first_run(backups_by_node, newest)) or chosen
         missing = [
-            f"  {name}: {one.name} was made between the two steps of a two-step upgrade"
-            for name, one in chosen.items()
-            if one.emulating
+            f"  {name}: {backup.name} was made between the two steps of a two-step upgrade"
+            for name, backup in chosen.items()
+            if backup.emulating
         ]
     versions = {version_before(backup) for backup in chosen.values()}
     if missing or len(versions) != 1:
@@ -74,17 +80,17 @@ def _is_consistent(backups: Collection[Backup]) -> bool:
     return len(set(map(version_before, backups))) == 1 and not any(backup.emulating for backup in backups)
 
 
-def _of_first_run(found: Mapping[str, Maybe[tuple[Backup, ...]]], newest: Version) -> dict[str, Backup]:
+def _of_first_run(backups_by_node: Mapping[str, Maybe[tuple[Backup, ...]]], newest: Version) -> dict[str, Backup]:
     """The backups of the latest run to this minor version that found all control planes at the same version, or none. A
     later run may have continued an aborted upgrade to a different patch version, so its backups have mixed versions.
     """
-    known = [(name, one) for name, own in found.items() if not isinstance(own, Unknown) for one in own]
+    known = [(name, backup) for name, own in backups_by_node.items() if not isinstance(own, Unknown) for backup in own]
     runs: dict[str, dict[str, Backup]] = {}
-    for name, one in sorted(known, key=lambda pair: pair[1].made, reverse=True):
-        after = version_after(one.name)
-        if after.line == newest.line and _has_earlier_version(one, newest, after):
-            runs.setdefault(one.name, {})[name] = one
-    return next((run for run in runs.values() if len(run) == len(found) and _is_consistent(run.values())), {})
+    for name, backup in sorted(known, key=lambda pair: pair[1].made, reverse=True):
+        after = version_after(backup.name)
+        if after.line == newest.line and _has_earlier_version(backup, newest, after):
+            runs.setdefault(backup.name, {})[name] = backup
+    return next((run for run in runs.values() if len(run) == len(backups_by_node) and _is_consistent(run.values())), {})
 
 
 def with_objects(chosen: Mapping[str, Backup], nodes: Sequence[str]) -> str:
@@ -103,13 +109,13 @@ def with_objects(chosen: Mapping[str, Backup], nodes: Sequence[str]) -> str:
     )
 
 
-def needed_backups(newest: Version, found: Mapping[str, Maybe[tuple[Backup, ...]]]) -> frozenset[str]:
+def needed_backups(newest: Version, backups_by_node: Mapping[str, Maybe[tuple[Backup, ...]]]) -> frozenset[str]:
     """Names of the backups that a rollback could currently use, for the last upgrade or for a run given by its id.
 
     An unreachable control plane may have its part of these backups, so it is assumed to have it.
     """
-    known = {name: own for name, own in found.items() if not isinstance(own, Unknown)}
-    runs = {one.name[:8] for own in known.values() for one in own}
+    known = {name: own for name, own in backups_by_node.items() if not isinstance(own, Unknown)}
+    runs = {backup.name[:8] for own in known.values() for backup in own}
     needed: set[str] = set()
     for short_run_id in ("", *runs):
         with suppress(PreflightError):
@@ -122,7 +128,7 @@ def _require_upgrade(backups: Sequence[Backup], newest: Version) -> None:
     upgrade, rollbacks that were aborted, and on-demand backups do not count.
     """
     started: dict[str, Version] = {}
-    for backup in sorted(backups, key=lambda one: one.made, reverse=True):
+    for backup in sorted(backups, key=lambda backup: backup.made, reverse=True):
         version = version_before(backup)
         if version is not None and not backup.on_demand:
             started[backup.name] = min(version, started.get(backup.name, version))

@@ -115,7 +115,10 @@ def _has_only_workers_left(facts: Facts, target: Version, left_out: frozenset[st
 
 def _cleans_up(plan: Plan) -> bool:
     cleaned = {
-        (hop.to, one.name) for hop, stage, targets in stages_of(plan) if stage.steps_of(CleanUp) for one in targets
+        (hop.to, target.name)
+        for hop, stage, targets in stages_of(plan)
+        if stage.steps_of(CleanUp)
+        for target in targets
     }
     return all((hop.to, node.name) in cleaned for hop in plan.hops for node in plan.control_planes)
 
@@ -134,7 +137,9 @@ def _caps_of_plan(plan: Plan) -> dict[str, int]:
     caps: dict[str, int] = {}
     for _, stage, targets in stages_of(plan):
         for drain in stage.steps_of(DrainNode):
-            caps |= {one.name: min(drain.cap_seconds, caps.get(one.name, drain.cap_seconds)) for one in targets}
+            caps |= {
+                target.name: min(drain.cap_seconds, caps.get(target.name, drain.cap_seconds)) for target in targets
+            }
     return caps
 
 
@@ -154,12 +159,18 @@ def _with_rollouts(context: CheckContext, facts: Facts, skipped: frozenset[str])
 def _skipped_rollouts(plan: Plan, facts: Facts) -> frozenset[str]:
     """The uids of the objects that could be upgraded, but that no stage of the plan upgrades."""
     machines, to = facts.machines, plan.cluster.to
-    behind = {one.uid for one in machines.groups if not one.paused and one.is_behind(to)}
-    behind |= {one.uid for one in machines.topologies if not one.paused and one.topology and one.topology < to}
+    behind = {group.uid for group in machines.groups if not group.paused and group.is_behind(to)}
+    behind |= {
+        cluster.uid
+        for cluster in machines.topologies
+        if not cluster.paused and cluster.topology and cluster.topology < to
+    }
     if not behind:
         return frozenset()
-    planned = {one.target.uid for one in stage_targets(plan) if isinstance(one.target, Managed)}
-    planned |= {member.uid for one in machines.topologies if one.uid in planned for member in machines.members(one)}
+    planned = {visit.target.uid for visit in stage_targets(plan) if isinstance(visit.target, Managed)}
+    planned |= {
+        member.uid for cluster in machines.topologies if cluster.uid in planned for member in machines.members(cluster)
+    }
     return frozenset(behind - planned)
 
 

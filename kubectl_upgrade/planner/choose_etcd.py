@@ -68,13 +68,13 @@ def _unmet(facts: Facts, target: Version) -> dict[str, EtcdRule]:
     config = facts.kubeadm_config
     if config.etcd != "stacked":
         return {}
-    found = [version for _, _, version in facts.upgraded_etcd if version is not None]
+    versions = [version for _, _, version in facts.upgraded_etcd if version is not None]
     applying = {
         rules.minor: rules.etcd.for_members(facts.etcd_member_count)
         for rules in rules_between(config.kubernetes_version, target)
         if rules.etcd
     }
-    return {minor: rule for minor, rule in applying.items() if any(version < rule.minimum for version in found)}
+    return {minor: rule for minor, rule in applying.items() if any(version < rule.minimum for version in versions)}
 
 
 def _is_possible(facts: Facts, rule: EtcdRule, minor: str) -> bool:
@@ -97,11 +97,11 @@ def _unfinished_upgrade(facts: Facts, minor: str) -> str:
     """
     version = facts.kubeadm_config.kubernetes_version
     images = [(pod, image_version(pod.image)) for pod in facts.static_pods if pod.component in CONTROL_PLANE_COMPONENTS]
-    first = min([version, *(found for _, found in images if found is not None)])
+    first = min([version, *(running for _, running in images if running is not None)])
     if f"{first.major}.{first.minor + 1}" != minor:
         return ""
-    for pod, found in images:
-        if found != version:
+    for pod, running in images:
+        if running != version:
             return f"{pod.component} on {pod.node} is not at {version}, so an earlier upgrade is incomplete"
     return ""
 

@@ -74,12 +74,15 @@ def _require_upgradable_in_place(facts: Facts) -> None:
     context = CheckContext(facts.kubeadm_config.kubernetes_version)
     control_planes = facts.without(frozenset(node.name for node in facts.workers))
     for check in (managed_control_plane, os_supported):
-        found = [one for one in check.judge(control_planes, context) if one.level is Level.BLOCKER]
-        if found:
-            lines = (visible(f"  {one.node}: {one.message}" if one.node else f"  {one.message}") for one in found)
+        blockers = [finding for finding in check.judge(control_planes, context) if finding.level is Level.BLOCKER]
+        if blockers:
+            lines = (
+                visible(f"  {blocker.node}: {blocker.message}" if blocker.node else f"  {blocker.message}")
+                for blocker in blockers
+            )
             raise PreflightError(
                 "\n".join((f"the check {check.name} blocks an upgrade to any version:", *lines)),
-                fix="; ".join(dict.fromkeys(visible(one.fix) for one in found)),
+                fix="; ".join(dict.fromkeys(visible(blocker.fix) for blocker in blockers)),
             )
 
 
@@ -110,7 +113,9 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
     known = _known(offers, line)
     common = frozenset.intersection(*known.values())
     if not common:
-        if any(isinstance(one, Offers) and line in one.silent and not known[name] for name, one in offers.items()):
+        if any(
+            isinstance(offer, Offers) and line in offer.silent and not known[name] for name, offer in offers.items()
+        ):
             raise PreflightError(
                 f"could not determine which releases of {line} ({reason}) every control plane can install:\n"
                 + "\n".join(_offered(offers, known, line)),
@@ -124,7 +129,7 @@ def newest_patch(offers: Mapping[str, Maybe[Offers]], line: str, reason: str) ->
                 fix=f"publish a later patch of {line} in the repositories of these nodes; if the defect does not "
                 "affect this cluster, choose that release with --to or --via, and waive the check known-bad-patch",
             )
-        fixes = {one.fix_for(line) for name, one in offers.items() if isinstance(one, Offers) and not known[name]}
+        fixes = {offer.fix_for(line) for name, offer in offers.items() if isinstance(offer, Offers) and not known[name]}
         raise PreflightError(
             f"no usable release of {line} ({reason}) is available to every control plane:\n"
             + "\n".join(_offered(offers, known, line)),
@@ -159,8 +164,8 @@ def _line(facts: Facts, current: Version, requested: RequestedVersion) -> tuple[
                 raise _unknown_minor(line, "choose a known minor version")
         return line, "as requested"
     images = [image_version(pod.image) for pod in facts.static_pods if pod.component in CONTROL_PLANE_COMPONENTS]
-    found = [version for version in images if version is not None] + [node.kubelet for node in facts.linux]
-    if any(current.minors_above(version) > 0 for version in found):
+    versions = [version for version in images if version is not None] + [node.kubelet for node in facts.linux]
+    if any(current.minors_above(version) > 0 for version in versions):
         return current.line, f"parts of the cluster are still older than {current.line}"
     require_supported(current)
     if rules_for(requested.minor_after(current)) is None:
@@ -183,7 +188,7 @@ def _patches(offered: Offers, line: str) -> frozenset[Version]:
 
 def _skipped(offers: Mapping[str, Maybe[Offers]], line: str, chosen: Version | None = None) -> Iterator[str]:
     """Name the offered releases that would have been candidates without their known defects."""
-    offered = {version for one in offers.values() if isinstance(one, Offers) for version in one.versions}
+    offered = {version for offer in offers.values() if isinstance(offer, Offers) for version in offer.versions}
     by_defect: dict[str, list[str]] = {}
     for version in sorted(offered):
         if version.line == line and (chosen is None or version > chosen) and (bad := known_defect(version)):

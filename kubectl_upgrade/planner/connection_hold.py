@@ -21,7 +21,9 @@ def _holding(stage: Stage) -> Stage:
     if stage.works_on_pool:
         return stage
     steps = (
-        replace(one, step=replace(one.step, hold_connections=True)) if isinstance(one.step, OneRestart) else one
-        for one in stage.steps
+        replace(planned, step=replace(planned.step, hold_connections=True))
+        if isinstance(planned.step, OneRestart)
+        else planned
+        for planned in stage.steps
     )
     return replace(stage, steps=tuple(steps))

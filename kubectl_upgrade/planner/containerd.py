@@ -22,11 +22,12 @@ def with_containerd_release(options: Options, facts: Facts) -> Options:
     if options.maintenance is None or options.containerd is None:
         return options
     requested = options.containerd.version
-    found = [one for _, one in containerd_nodes(facts.without(left_out_of(facts, options.selection)))]
-    offers = [{one.version, *one.offered} for one in found]
-    common = [one for one in set.intersection(*offers or [set()]) if one.startswith(f"{requested}.")]
+    runtimes = [runtime for _, runtime in containerd_nodes(facts.without(left_out_of(facts, options.selection)))]
+    offers = [{runtime.version, *runtime.offered} for runtime in runtimes]
+    common = [version for version in set.intersection(*offers or [set()]) if version.startswith(f"{requested}.")]
     release = ContainerdRelease(
-        max(common, key=Version.parse, default=requested), tuple(sorted({one.checksum for one in found} - {""}))
+        max(common, key=Version.parse, default=requested),
+        tuple(sorted({runtime.checksum for runtime in runtimes} - {""})),
     )
     options = replace(options, maintenance=replace(options.maintenance, containerd=release))
     finished = (node.name for node in facts.workers if needs_nothing(node, facts, options))

@@ -227,7 +227,10 @@ def _restarts_once(hop: Hop) -> bool:
 def _canaries(plan: Plan, pool: str = "") -> int:
     """The number of canary nodes of this pool. Without a name, the highest number of any pool."""
     chosen = (stage.targets for hop in plan.hops for stage in hop.stages)
-    return max((one.count or 0 for one in chosen if isinstance(one, PoolTargets) and pool in {"", one.pool}), default=0)
+    return max(
+        (targets.count or 0 for targets in chosen if isinstance(targets, PoolTargets) and pool in {"", targets.pool}),
+        default=0,
+    )
 
 
 def _label_pools(plan: Plan) -> tuple[LabelPool, ...]:

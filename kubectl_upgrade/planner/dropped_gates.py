@@ -24,23 +24,25 @@ class GivenGates:
 
     @classmethod
     def of(cls, facts: Facts) -> GivenGates:
-        files = (one for _, given in on_nodes(facts) for one in given if one.gates and is_rewritten_on_node(one))
+        files = (
+            flags for _, given in on_nodes(facts) for flags in given if flags.gates and is_rewritten_on_node(flags)
+        )
         return cls(tuple(in_config_maps(facts)), tuple(dict.fromkeys(files)))
 
     def dropped_from_config_maps(self, before: Version, to: Version) -> tuple[str, ...]:
         """The gates of replace-flags: `kubelet/NodeSwap=true`."""
-        found = ((one.component, gate) for one in self.config_maps for gate in droppable_gates(one, before, to))
-        return tuple(f"{component}/{gate.setting}" for component, gate in found)
+        dropped = ((flags.component, gate) for flags in self.config_maps for gate in droppable_gates(flags, before, to))
+        return tuple(f"{component}/{gate.setting}" for component, gate in dropped)
 
     def dropped_on_node(self, before: Version, to: Version, *, control_plane: bool) -> tuple[str, ...]:
         """The gates of keep-settings: `NodeSwap=true`. They include those of kubelet-config, because the kubelet's
         trial precedes the change of that ConfigMap.
         """
         given = (
-            *(one for one in self.config_maps if one.component == "kubelet"),
-            *(one for one in self.files if control_plane or one.component == "kubelet"),
+            *(flags for flags in self.config_maps if flags.component == "kubelet"),
+            *(flags for flags in self.files if control_plane or flags.component == "kubelet"),
         )
-        return tuple(sorted({gate.setting for one in given for gate in droppable_gates(one, before, to)}))
+        return tuple(sorted({gate.setting for flags in given for gate in droppable_gates(flags, before, to)}))
 
 
 def missed_gates(plan: Plan, facts: Facts) -> frozenset[str]:

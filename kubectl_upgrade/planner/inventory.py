@@ -138,8 +138,8 @@ def _programs(facts: Facts, node: NodeObject, way: tuple[Version, Version]) -> V
     start, to = way
     if node.kubelet != to or start == to:
         return node.kubelet
-    found = {to, *facts.programs(node)}
-    return max(found) if to < start else min(found)
+    versions = {to, *facts.programs(node)}
+    return max(versions) if to < start else min(versions)
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,46 +152,48 @@ class ManagedEntries:
 
 def managed_of(facts: Facts) -> ManagedEntries:
     """Objects that this plan can upgrade. The check machine-deployments reports the others."""
-    chosen = [entry for one in facts.machines.deployments if (entry := entry_of(one)) is not None]
+    chosen = [entry for deployment in facts.machines.deployments if (entry := entry_of(deployment)) is not None]
     return ManagedEntries(
         tuple(sorted(chosen, key=lambda entry: (entry.namespace, natural_sort_key(entry.name)))),
         tuple(
             ClusterTopology(
-                namespace=one.namespace,
-                name=one.name,
-                uid=one.uid,
-                api=one.api,
-                version=one.topology,
-                kubelet=_older_kubelet(one.topology, facts.machines.members(one)),
+                namespace=cluster.namespace,
+                name=cluster.name,
+                uid=cluster.uid,
+                api=cluster.api,
+                version=cluster.topology,
+                kubelet=_older_kubelet(cluster.topology, facts.machines.members(cluster)),
             )
-            for one in sorted(facts.machines.topologies, key=lambda one: (one.namespace, natural_sort_key(one.name)))
-            if one.topology is not None and not one.paused
+            for cluster in sorted(
+                facts.machines.topologies, key=lambda cluster: (cluster.namespace, natural_sort_key(cluster.name))
+            )
+            if cluster.topology is not None and not cluster.paused
         ),
     )
 
 
-def entry_of(one: DeploymentObject) -> MachineDeployment | None:
+def entry_of(deployment: DeploymentObject) -> MachineDeployment | None:
     """Record a MachineDeployment. None if it cannot be upgraded."""
-    if one.version is None or one.paused or one.strategy not in {"RollingUpdate", "OnDelete"}:
+    if deployment.version is None or deployment.paused or deployment.strategy not in {"RollingUpdate", "OnDelete"}:
         return None
     return MachineDeployment(
-        namespace=one.namespace,
-        name=one.name,
-        uid=one.uid,
-        api=one.api,
-        replicas=one.rollout.wanted,
-        version=one.version,
-        kubelet=_older_kubelet(one.version, (one,)),
-        strategy="OnDelete" if one.strategy == "OnDelete" else "RollingUpdate",
-        max_surge=one.max_surge,
-        max_unavailable=one.max_unavailable,
-        owner=one.owner,
-        topology=one.topology,
+        namespace=deployment.namespace,
+        name=deployment.name,
+        uid=deployment.uid,
+        api=deployment.api,
+        replicas=deployment.rollout.wanted,
+        version=deployment.version,
+        kubelet=_older_kubelet(deployment.version, (deployment,)),
+        strategy="OnDelete" if deployment.strategy == "OnDelete" else "RollingUpdate",
+        max_surge=deployment.max_surge,
+        max_unavailable=deployment.max_unavailable,
+        owner=deployment.owner,
+        topology=deployment.topology,
     )
 
 
 def _older_kubelet(version: Version, groups: tuple[DeploymentObject, ...]) -> Version | None:
-    kubelets = (kubelet for one in groups if not one.paused for kubelet in one.kubelets.values())
+    kubelets = (kubelet for group in groups if not group.paused for kubelet in group.kubelets.values())
     return min((kubelet for kubelet in kubelets if kubelet < version), default=None)
 
 

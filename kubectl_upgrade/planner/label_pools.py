@@ -36,7 +36,9 @@ def members_of(facts: Facts, pools: Sequence[LabelPool], left_out: frozenset[str
         matching = [(pool, test) for pool, test in tests if test(node)]
         if len(matching) > 1:
             (first, in_first), (second, in_second) = matching[:2]
-            shared = sorted((one.name for one in workers if in_first(one) and in_second(one)), key=natural_sort_key)
+            shared = sorted(
+                (worker.name for worker in workers if in_first(worker) and in_second(worker)), key=natural_sort_key
+            )
             raise UsageError(
                 f"{second.source}: the pools {first.name} ({first.selector}) and {second.name} ({second.selector}) "
                 f"both match {some_of(shared)}",

@@ -26,14 +26,14 @@ from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 def version_to_stay_at(facts: Facts) -> Version:
     """The version of all control planes. PreflightError if they differ, or if a restart would start another kubelet."""
     version = facts.kubeadm_config.kubernetes_version
-    found = {node.name: component_version(facts, node, "kube-apiserver") for node in facts.control_planes}
-    others = [f"{name} runs {running}" for name, running in found.items() if running != version]
+    versions = {node.name: component_version(facts, node, "kube-apiserver") for node in facts.control_planes}
+    others = [f"{name} runs {running}" for name, running in versions.items() if running != version]
     on_disk = {node.name: facts.kubelet_on_disk(node) for node in facts.linux}
     others += [f"{name} would start kubelet {waiting} when it restarts" for name, waiting in on_disk.items() if waiting]
     if others:
         raise PreflightError(
             f"an earlier upgrade is incomplete: kubeadm-config is at {version}, {', '.join(others)}",
-            fix=f"finish it first: kubectl upgrade-cp plan --to {max(version, *found.values())}",
+            fix=f"finish it first: kubectl upgrade-cp plan --to {max(version, *versions.values())}",
         )
     return version
 
@@ -43,11 +43,15 @@ def workers_with_etcd(facts: Facts) -> frozenset[str]:
     server names as an etcd endpoint count, too.
     """
     hosts = {name: host for name, host in facts.hosts.items() if isinstance(host, HostFacts)}
-    found = {name for name, host in hosts.items() if not isinstance(host.etcd_services, Unknown) and host.etcd_services}
+    with_etcd = {
+        name for name, host in hosts.items() if not isinstance(host.etcd_services, Unknown) and host.etcd_services
+    }
     endpoints = (host.external_etcd for host in hosts.values() if not isinstance(host.external_etcd, Unknown))
     addresses = (host_and_port(endpoint.url.partition("://")[2]) for some in endpoints for endpoint in some)
     named = {address[0] for address in addresses if address}
-    return frozenset(node.name for node in facts.workers if node.name in found or named & {node.name, node.internal_ip})
+    return frozenset(
+        node.name for node in facts.workers if node.name in with_etcd or named & {node.name, node.internal_ip}
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

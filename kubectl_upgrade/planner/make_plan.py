@@ -104,13 +104,13 @@ def _renewal_hops(basis: Basis, target: Version, renewal: Renewal) -> tuple[Hop,
 
 def _reviewed_configuration(facts: Facts) -> ReviewedConfiguration:
     """What a reconfiguration rolls out. PreflightError if it could not be read."""
-    found = facts.replaced_objects or ReplacedObjects()
-    if found.kubeadm_config is None or found.kubelet_config is None:
+    objects = facts.replaced_objects or ReplacedObjects()
+    if objects.kubeadm_config is None or objects.kubelet_config is None:
         raise PreflightError(
             "the ConfigMaps kubeadm-config and kubelet-config could not be read a second time",
             fix="check whether they were just deleted, then plan again",
         )
-    return ReviewedConfiguration(kubeadm_config=found.kubeadm_config, kubelet_config=found.kubelet_config)
+    return ReviewedConfiguration(kubeadm_config=objects.kubeadm_config, kubelet_config=objects.kubelet_config)
 
 
 def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
@@ -130,12 +130,12 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
 def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries) -> tuple[Hop, ...]:
     facts, options, check_results = basis.facts, basis.options, basis.check_results
     control_planes, pools = basis.control_planes, basis.pools
-    found = _on_control_planes(facts)
-    if min(found) == target:
+    versions = _on_control_planes(facts)
+    if min(versions) == target:
         # only kubelets and kube-proxy are left to upgrade, and they may skip minor versions
         way: tuple[Version, ...] = (target,) if start < target else ()
     else:
-        way = way_to(target, start, max(found), options.via)
+        way = way_to(target, start, max(versions), options.via)
 
     if options.two_step:
         require_two_steps(facts, start, way)
@@ -178,8 +178,10 @@ def is_reachable(check_results: Sequence[CheckResult]) -> bool:
 
 def minors_to_choose(facts: Facts, target: Version, via: Sequence[Version]) -> tuple[str, ...]:
     """Minors before the target for which a release has to be chosen, lowest first: `("v1.35",)`."""
-    found = _on_control_planes(facts)
-    return () if min(found) == target else unchosen_minors(target, starting_version(facts, target), max(found), via)
+    versions = _on_control_planes(facts)
+    return (
+        () if min(versions) == target else unchosen_minors(target, starting_version(facts, target), max(versions), via)
+    )
 
 
 def starting_version(facts: Facts, target: Version) -> Version:

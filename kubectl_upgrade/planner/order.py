@@ -84,7 +84,7 @@ class Order(BaseOrder):
         pause = After(pause=True) if self.two_step else None
         dropped = self._dropped_on_nodes(control_planes, pools)
         if only_workers:
-            dropped = {node: found for node, found in dropped.items() if found or node not in nodes}
+            dropped = {node: settings for node, settings in dropped.items() if settings or node not in nodes}
         gates = self.gates.dropped_from_config_maps(self.from_, self.to)
         stages = (
             # nothing changes yet
@@ -168,10 +168,10 @@ class Order(BaseOrder):
         def since(kubelet: Version, *, control_plane: bool) -> tuple[str, ...]:
             return self.gates.dropped_on_node(min(kubelet, self.from_), self.to, control_plane=control_plane)
 
-        found = {node.name: since(node.versions.kubelet, control_plane=True) for node in control_planes}
+        dropped = {node.name: since(node.versions.kubelet, control_plane=True) for node in control_planes}
         for pool in pools:
-            found |= dict.fromkeys((node.name for node in pool.nodes), since(pool.kubelet, control_plane=False))
-        return found
+            dropped |= dict.fromkeys((node.name for node in pool.nodes), since(pool.kubelet, control_plane=False))
+        return dropped
 
     def _in_one_restart(self, control_planes: tuple[ControlPlane, ...]) -> _Procedure:
         """Replace each control plane in one restart. kubeadm finds the static pods up to date and does the rest."""
@@ -239,8 +239,8 @@ class Order(BaseOrder):
     def _with_old_etcd(self, control_planes: tuple[ControlPlane, ...]) -> tuple[str, ...]:
         """Nodes whose etcd member is older than `etcd_tag`."""
         wanted = etcd_version(self.etcd_tag)
-        found = {node.name: etcd_version(node.versions.etcd) for node in control_planes}
-        return tuple(name for name, version in found.items() if wanted and version and version < wanted)
+        versions = {node.name: etcd_version(node.versions.etcd) for node in control_planes}
+        return tuple(name for name, version in versions.items() if wanted and version and version < wanted)
 
     @property
     def _emulated(self) -> str:

@@ -58,10 +58,10 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
         return Renewal(certificates=certificates)
     changed: dict[str, dict[str, str]] = defaultdict(dict)
     hashes = {node: rendered.hashes for node, rendered in rendered_control_planes(facts)}
-    found: list[Difference] = [*new_add_ons(facts)]
+    all_differences: list[Difference] = [*new_add_ons(facts)]
     for node, component, differences in new_manifests(facts):
         changed[node][component.replace("-", "_")] = hashes[node][component]
-        found += differences
+        all_differences += differences
     kubelets = [node for node, changes in new_settings(facts) if not isinstance(changes, Unknown)]
     names, add_ons = new_names(facts), bool(new_add_ons(facts))
     return Renewal(
@@ -70,7 +70,7 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
         manifests={node: NewManifests(**manifests) for node, manifests in changed.items()},
         names=names,
         add_ons=add_ons,
-        images=any(one.what.rpartition(".")[2] == "image" for one in found),
+        images=any(change.what.rpartition(".")[2] == "image" for change in all_differences),
     )
 
 

@@ -105,15 +105,15 @@ def _restored_configuration(facts: Facts, node: str) -> KubeadmConfig:
     """kubeadm's configuration after restore-objects, from the backup on this node."""
     host = facts.hosts[node]
     saved = host.saved_config_maps if isinstance(host, HostFacts) else host
-    found = saved if isinstance(saved, Unknown) else saved.configuration
-    if isinstance(found, Unknown):
+    configuration = saved if isinstance(saved, Unknown) else saved.configuration
+    if isinstance(configuration, Unknown):
         raise PreflightError(
-            f"cannot roll back: could not read the configuration in the backup on {node}: {found.reason}",
+            f"cannot roll back: could not read the configuration in the backup on {node}: {configuration.reason}",
             fix="upgrade to a later patch, which may fix the problem; to recover a broken cluster, see "
             "`kubectl upgrade-cp explain guides/recovery`",
         )
-    endpoint = found.control_plane_endpoint or facts.kubeadm_config.control_plane_endpoint
-    return replace(found, control_plane_endpoint=endpoint)
+    endpoint = configuration.control_plane_endpoint or facts.kubeadm_config.control_plane_endpoint
+    return replace(configuration, control_plane_endpoint=endpoint)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -206,8 +206,8 @@ class RollbackOrder(BaseOrder):
     def _etcd_downgrade(self, control_planes: tuple[ControlPlane, ...]) -> tuple[PlannedStep, ...]:
         """Prepare etcd for its downgrade, if the upgrade has changed its minor."""
         before = etcd_version(self.etcd_before)
-        found = [version for node in control_planes if (version := etcd_version(node.versions.etcd)) is not None]
-        if before is None or not found or max(found).line == before.line:
+        versions = [version for node in control_planes if (version := etcd_version(node.versions.etcd)) is not None]
+        if before is None or not versions or max(versions).line == before.line:
             return ()
         return planned_steps(AllowEtcdDowngrade(line=f"{before.major}.{before.minor}"))
 

@@ -22,7 +22,7 @@ def with_window(
     names = [node.name for node in control_planes]
 
     def held(hop: Hop) -> Hop:
-        chosen = {stage.stage for one in sequences(hop, names) if one.changing for stage in one.stages}
+        chosen = {stage.stage for sequence in sequences(hop, names) if sequence.changing for stage in sequence.stages}
         return replace(hop, stages=tuple(replace(s, window=window) if s.stage in chosen else s for s in hop.stages))
 
     return tuple(map(held, hops))

@@ -102,7 +102,7 @@ async def _resume(world: World, plan: RepairPlan, options: ApplyOptions) -> Repa
 async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str) -> RepairRun:
     hosts = await probe_hosts(world.nodes, [node.machine for node in plan.nodes.values()], ["run"])
     records = [host.run for host in hosts.values() if not isinstance(host, Unknown) and isinstance(host.run, RunRecord)]
-    fences = [one for one in records if one.run.startswith(wanted) and one.run.endswith(REPAIR_RUN_SUFFIX)]
+    fences = [record for record in records if record.run.startswith(wanted) and record.run.endswith(REPAIR_RUN_SUFFIX)]
     if len({fence.run for fence in fences}) != 1:
         raise UsageError(
             f"the reachable nodes are not held by a repair {wanted}", fix="see `kubectl upgrade-cp status PLAN`"

@@ -24,13 +24,15 @@ MAX_CLOCK_OFFSET = 300
 def wrong_cluster(survey: Survey, leads: Leads) -> Iterator[PreflightEntry]:
     """The CA alone is no proof where several clusters share one."""
     nodes, fix = survey.control_planes, "name a control plane of this cluster with --host ADDRESS"
-    found = some_of([node.name for node in nodes])
+    node_names = some_of([node.name for node in nodes])
     if len({node.services.service_account_key for node in nodes}) > 1:
-        message = f"{found} have different service account keys, so they are not one cluster"
+        message = f"{node_names} have different service account keys, so they are not one cluster"
         yield finding("blocker", "cluster-identity", "", message, fix)
-    names = [name for node in nodes for one in node.certificates.certificates for name in one.names]
+    names = [name for node in nodes for certificate in node.certificates.certificates for name in certificate.names]
     if leads.server_name and names and not any(fnmatch(leads.server_name, name.lower()) for name in names):
-        message = f"the API servers on {found} have the kubeconfig's CA, but no certificate for {leads.server_name}"
+        message = (
+            f"the API servers on {node_names} have the kubeconfig's CA, but no certificate for {leads.server_name}"
+        )
         yield finding("blocker", "cluster-identity", "", message, f"{fix}, or correct the server in the kubeconfig")
 
 

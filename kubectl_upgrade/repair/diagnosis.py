@@ -46,11 +46,14 @@ class Choices:
 def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     """The plan that loses least. It has no stages if the cluster is healthy, or if a finding blocks it."""
     nodes = survey.control_planes
-    findings = [*blockers.wrong_cluster(survey, leads), *(one for n in nodes for one in blockers.broken_machine(n))]
-    findings += (one for node in nodes for one in node_causes.before_etcd(node))
+    findings = [
+        *blockers.wrong_cluster(survey, leads),
+        *(blocker for n in nodes for blocker in blockers.broken_machine(n)),
+    ]
+    findings += (cause for node in nodes for cause in node_causes.before_etcd(node))
     plan = _empty_plan(survey, leads, choices)
     if findings:  # any other symptom may be their consequence
-        findings += (one for node in nodes for one in blockers.must_not_start(node))
+        findings += (blocker for node in nodes for blocker in blockers.must_not_start(node))
         findings += outsiders_must_not_start(survey)
         findings += node_causes.of_workers(survey, findings)
         return replace(plan, diagnosis=tuple(findings))
@@ -60,7 +63,7 @@ def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     repairs = bool(renewal or etcd or workers or choices.renews_workers)
     findings += node_causes.unexplained_faults(survey, findings, repairs=repairs)
     findings += _unfinished_runs(nodes)
-    findings += (one for node in nodes for one in wrong_peer_url(survey, node))
+    findings += (problem for node in nodes for problem in wrong_peer_url(survey, node))
     plan = replace(plan, diagnosis=tuple(findings))
     if _is_blocked(findings):
         return plan
@@ -76,7 +79,7 @@ def _empty_plan(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     nodes = survey.control_planes
     versions = [node.services.version for node in nodes if node.services.version]
     if not versions:
-        for entry in (one for node in nodes for one in node_causes.before_etcd(node)):
+        for entry in (cause for node in nodes for cause in node_causes.before_etcd(node)):
             raise PreflightError(f"{entry.node}: {entry.message}", fix=entry.fix)
         raise PreflightError(
             f"/etc/kubernetes/manifests/kube-apiserver.yaml is missing on {some_of([node.name for node in nodes])}, "
@@ -111,7 +114,11 @@ def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal 
     if not expired:
         return None
     for node in expired:
-        needed = {one.authority or "ca" for one in node.certificates.certificates if one.name in node.expired()}
+        needed = {
+            certificate.authority or "ca"
+            for certificate in node.certificates.certificates
+            if certificate.name in node.expired()
+        }
         findings += (_expiry(node), *blockers.external_ca(node, needed))
     return Renewal(
         together=tuple(node.name for node in expired if not node.serves),
@@ -125,18 +132,21 @@ def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, r
     etcd = EtcdDiagnosis(survey, findings)
     restores = bool(choices.restore) or etcd.needs_restore
     # A restore founds a new cluster, so it also has to account for what only an outdated source knows.
-    absent = {_name_of(one, choices): one for one in survey.absent() if one.current or restores}
+    absent = {_name_of(missing, choices): missing for missing in survey.absent() if missing.current or restores}
     if renews and not restores:
         # the members cannot be judged until they can connect to each other again
         fix = "this plan only renews the certificates of the others; plan again afterwards"
         findings += (
-            finding("warn", "control-plane-gone", n, _why_absent(survey, one), fix) for n, one in absent.items()
+            finding("warn", "control-plane-gone", n, _why_absent(survey, missing), fix) for n, missing in absent.items()
         )
         return None
     findings += _absent(survey, absent, choices)
     if _is_blocked(findings):
         stopped = (node for node in survey.control_planes if node.services.kubelet != "active")
-        findings += (*outsiders_must_not_start(survey), *(one for n in stopped for one in blockers.must_not_start(n)))
+        findings += (
+            *outsiders_must_not_start(survey),
+            *(blocker for n in stopped for blocker in blockers.must_not_start(n)),
+        )
         return None
     gone = tuple(sorted(filter(is_node_name, absent)))
     if choices.restore:
@@ -161,26 +171,26 @@ def _why_absent(survey: Survey, absent: Absent) -> str:
 
 def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iterator[PreflightEntry]:
     """Unreachable does not mean dead, so only the operator can declare a control plane gone."""
-    for name, one in absent.items():
-        reason = _why_absent(survey, one)
-        if survey.damaged.intersection(one.machines):
+    for name, missing in absent.items():
+        reason = _why_absent(survey, missing)
+        if survey.damaged.intersection(missing.machines):
             fix = "restore its files (see `kubectl upgrade-cp explain guides/recovery`), or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif survey.listening & one.addresses:
+        elif survey.listening & missing.addresses:
             fix = "its etcd member is running, so restore ssh access to it, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif {name, *one.aliases} & choices.excluded and choices.waivers:
+        elif {name, *missing.aliases} & choices.excluded and choices.waivers:
             yield finding("waived", "control-plane-gone", name, reason, "the plan removes it from the cluster")
         else:
             start = "start it"
-            if survey.members and not any({member.name, member.host} & one.aliases for member in survey.members):
+            if survey.members and not any({member.name, member.host} & missing.aliases for member in survey.members):
                 start = "it is no longer an etcd member, so start it only with its kubelet disabled"
             fix = (
                 f"{start}, or fix the login. Only if it is switched off for good and will be wiped, add "
                 f"--exclude {name} --waive '{GONE}=REASON@until=YYYY-MM-DD'"
             )
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-    for name in sorted(choices.excluded.difference(absent, *(one.aliases for one in absent.values()))):
+    for name in sorted(choices.excluded.difference(absent, *(missing.aliases for missing in absent.values()))):
         if name in survey.nodes:
             fix = "plan without --exclude, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, "it is excluded, but it is reachable", fix)
@@ -196,12 +206,12 @@ def _workers(survey: Survey, leads: Leads, findings: list[PreflightEntry]) -> It
     for machine, reason in survey.failures.items():
         if machine.name not in survey.nodes and (machine in wanted or machine.address in leads.hosts):
             findings.append(finding("unknown", "unreachable-node", machine.name, reason))
-    no_key = [replace(one, result="warn") for one in blockers.external_ca(survey.control_planes[0], {"ca"})]
+    no_key = [replace(blocker, result="warn") for blocker in blockers.external_ca(survey.control_planes[0], {"ca"})]
     for node in survey.workers:
         obstacles = list(blockers.wrong_clock(node, "warn"))
         if node.expired():
             obstacles += no_key
-        findings += (one for one in obstacles if one not in findings)
+        findings += (obstacle for obstacle in obstacles if obstacle not in findings)
         if node.expired() and not obstacles:
             findings.append(_expiry(node))
             yield RepairNode(name=node.name, address=node.machine.address)

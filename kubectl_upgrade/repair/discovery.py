@@ -48,11 +48,11 @@ async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: b
     survey = search.survey
     survey.from_api, _ = await asyncio.gather(_from_api(world), search.from_hosts(leads.hosts))
     # several clusters can have the same CA, so the remembered nodes may be those of another one
-    known = {one.address for one in (*survey.from_api, *(node.machine for node in survey.control_planes))}
-    if leads.from_plan or not known or known.intersection(one.address for one in leads.control_planes):
+    known = {machine.address for machine in (*survey.from_api, *(node.machine for node in survey.control_planes))}
+    if leads.from_plan or not known or known.intersection(machine.address for machine in leads.control_planes):
         survey.remembered = leads.control_planes
         # a plan's addresses take precedence over the API's
-        await search.follow(one for one in leads.control_planes if one not in search.tried)
+        await search.follow(machine for machine in leads.control_planes if machine not in search.tried)
     await search.follow(())
     if not survey.knows_peers and leads.server:
         await search.from_hosts([leads.server])
@@ -74,7 +74,11 @@ async def remember(world: World, survey: Survey, leads: Leads) -> None:
     """Save the nodes for the next command. A control plane is not forgotten just because it is unreachable."""
     if len({node.services.service_account_key for node in survey.control_planes}) > 1:
         return  # a wrong --host has led to another cluster
-    absent = [one.machines[0] for one in survey.absent() if one.current or one.machines[0] in survey.remembered]
+    absent = [
+        missing.machines[0]
+        for missing in survey.absent()
+        if missing.current or missing.machines[0] in survey.remembered
+    ]
     workers = survey.listed("worker")
     if not survey.listed("control-plane"):
         workers = [node.machine for node in survey.workers]
@@ -101,10 +105,10 @@ class _Search:
 
     async def from_hosts(self, hosts: Iterable[str]) -> None:
         """A host may be a virtual IP, which can move to another node during the repair. Prefer a node's own address."""
-        found = [node for node in await asyncio.gather(*(self._observe(Machine(h, h)) for h in hosts)) if node]
-        self._add(node for node in found if node.services.address in {"", node.machine.address})
-        await self.follow(Machine(node.name, node.services.address) for node in found if node.is_control_plane)
-        self._add(n for n in found if n.machine.address != self.leads.server or (n.data and len(n.data.members) == 1))
+        nodes = [node for node in await asyncio.gather(*(self._observe(Machine(h, h)) for h in hosts)) if node]
+        self._add(node for node in nodes if node.services.address in {"", node.machine.address})
+        await self.follow(Machine(node.name, node.services.address) for node in nodes if node.is_control_plane)
+        self._add(n for n in nodes if n.machine.address != self.leads.server or (n.data and len(n.data.members) == 1))
         await self.follow(())
 
     async def follow(self, machines: Iterable[Machine]) -> None:
@@ -115,10 +119,10 @@ class _Search:
 
         def untried() -> list[Machine]:
             """One address of each machine at a time."""
-            left = ([m for m in one.machines if m not in self.tried] for one in self.survey.absent())
+            left = ([m for m in missing.machines if m not in self.tried] for missing in self.survey.absent())
             return [machines[0] for machines in left if machines]
 
-        await run_limited(visit, [one for one in machines if one.name not in self.survey.nodes])
+        await run_limited(visit, [machine for machine in machines if machine.name not in self.survey.nodes])
         while new := untried():
             await run_limited(visit, new)
 
@@ -126,7 +130,7 @@ class _Search:
         """A node that ssh cannot reach may still run its etcd member, and a member without quorum may be cut off."""
         if node.etcd is None:
             return
-        hosts = {host for one in self.survey.absent() for host in one.addresses}
+        hosts = {host for missing in self.survey.absent() for host in missing.addresses}
         if not node.etcd.quorum:
             hosts |= {member.host for member in self.survey.members if not node.etcd.is_member(member)}
         if arguments := sorted(filter(ARGUMENT.fullmatch, hosts)):

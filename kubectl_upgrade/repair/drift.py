@@ -32,7 +32,7 @@ def leads_of(plan: RepairPlan, leads: Leads) -> Leads:
     planned = (*(node.machine for node in plan.control_planes), *plan.gone_machines)
     if set(planned).isdisjoint(leads.control_planes):  # they are those of another cluster with the same CA
         leads = replace(leads, control_planes=(), workers=())
-    others = (one for one in leads.control_planes if one.name not in plan.nodes and one not in planned)
+    others = (machine for machine in leads.control_planes if machine.name not in plan.nodes and machine not in planned)
     return replace(leads, server="", control_planes=(*planned, *others), from_plan=True)
 
 

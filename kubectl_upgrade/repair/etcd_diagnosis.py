@@ -50,7 +50,7 @@ class EtcdDiagnosis:
         if not self._is_one_cluster() or ("CORRUPT" in alarms and not self._has_compared_hashes()):
             return None
         rejoin = tuple(node.name for node in nodes if node.etcd and self._needs_new_data(node, node.etcd))
-        healthy = {name: one for name, one in self.members.items() if one.quorum and name not in rejoin}
+        healthy = {name: member for name, member in self.members.items() if member.quorum and name not in rejoin}
         kept = {member.id for member in healthy.values()}
         if full := "NOSPACE" in alarms:
             message = "etcd's database has reached its quota (NOSPACE), so it rejects all writes"
@@ -80,7 +80,9 @@ class EtcdDiagnosis:
         self.findings.append(finding("warn", "etcd-quorum", "", "etcd has lost its quorum", fix))
         if all(self.members[name].damage for name in copies):
             self._warn_of_damaged_copies({n: data for n, data in readable.items() if not self.members[n].damage})
-        backups = [(revision, name) for one in self.members.values() for name, revision in one.backup_revisions.items()]
+        backups = [
+            (revision, name) for member in self.members.values() for name, revision in member.backup_revisions.items()
+        ]
         revision, backup = max(backups, default=(0, ""))
         if revision > newest:
             message = f"the backup {backup} has revision {revision}, which is newer than the surviving {newest}"
@@ -134,7 +136,7 @@ class EtcdDiagnosis:
         return self._completed(EtcdRepair(restore=restore, gone=gone), copies.values())
 
     def _completed(self, repair: EtcdRepair, data: Iterable[Data]) -> EtcdRepair:
-        self.findings += cannot_replace_data(self.survey, repair, max((one.size for one in data), default=0))
+        self.findings += cannot_replace_data(self.survey, repair, max((copy.size for copy in data), default=0))
         self.findings += too_old_to_join(self.survey, repair)
         return replace(repair, members=tuple(member.id for member in self.survey.members))
 
@@ -166,13 +168,17 @@ class EtcdDiagnosis:
 
     def _has_compared_hashes(self) -> bool:
         """Is it known which members the alarm CORRUPT is about?"""
-        unknown = {name: one.unverified for name, one in self.members.items() if one.quorum and one.unverified}
+        unknown = {
+            name: member.unverified for name, member in self.members.items() if member.quorum and member.unverified
+        }
         for name, reason in unknown.items():
             message = f"etcd has the alarm CORRUPT, and this member's data could not be hashed: {reason}"
             self.findings.append(finding("blocker", "etcd-member", name, message, "fix that, then plan again"))
         if not unknown and not self.survey.hashes_agree:
             message = "etcd has the alarm CORRUPT, and no majority of its members has the same data"
-            down = [name for name, one in self.members.items() if not one.quorum and not self._reason_to_replace(name)]
+            down = [
+                name for name, member in self.members.items() if not member.quorum and not self._reason_to_replace(name)
+            ]
             self.findings += (down_with_its_data(self.survey, self.survey.nodes[n], self.members[n]) for n in down)
             self._block("etcd-quorum", message, f"start etcd on {some_of(down)}" if down else self._backups())
         return not unknown and self.survey.hashes_agree
@@ -194,13 +200,13 @@ class EtcdDiagnosis:
 
     def _waits_for_peers(self, node: NodeState, member: Etcd) -> bool:
         """Does the member lack a leader only because others are down? Their findings then have the cause."""
-        running = [name for name, one in self.members.items() if one.running and not self._reason_to_replace(name)]
+        running = [name for name, peer in self.members.items() if peer.running and not self._reason_to_replace(name)]
         return member.running and len(running) < self.survey.majority and not cut_off_from(self.survey, node)
 
     def _require_readable_version(self, source: str) -> None:
         """The manifests stay, and an API server reads only the data of its own minor version and the previous one."""
         for node in self.survey.control_planes:
-            images = (one.images.get("kube-apiserver", "") for one in node.backups if one.name == source)
+            images = (backup.images.get("kube-apiserver", "") for backup in node.backups if backup.name == source)
             then, now = image_version(next(images, "")), node.services.version
             if then and now and not 0 <= now.minor - then.minor <= 1:
                 message = f"{source} has the data of {then}, which the API server {now} does not support"
@@ -211,7 +217,7 @@ class EtcdDiagnosis:
                 self.findings.append(finding("blocker", "restore-source", node.name, message, fix))
 
     def _backups(self) -> str:
-        made = {one.name: one.made for node in self.survey.control_planes for one in node.backups}
+        made = {backup.name: backup.made for node in self.survey.control_planes for backup in node.backups}
         own = "copy your own snapshot to a control plane and add --restore /PATH"
         if not made:
             return f"the nodes have no backup; {own}"

@@ -127,8 +127,8 @@ def _members(lines: Lines) -> tuple[Member, ...]:
     """Only a running etcd knows its learners: a database that etcd 3.5 has written may lack their promotion."""
     if peers := _first(lines, "peers"):
         members = [
-            _member(one["id"], one["peerURLs"][0], str(one.get("name", "-")), learner=bool(one.get("isLearner")))
-            for one in json.loads(peers)
+            _member(peer["id"], peer["peerURLs"][0], str(peer.get("name", "-")), learner=bool(peer.get("isLearner")))
+            for peer in json.loads(peers)
         ]
     else:
         listed_by_etcd = bool(lines.all("alarms"))
@@ -192,7 +192,7 @@ def etcd(lines: Lines) -> Etcd | None:
         empty=bool(lines.all("empty")),
         quorum=bool(lines.all("alarms")) and not lines.all("empty"),
         leader=status.get("leader", 0) == status["header"].get("member_id"),
-        alarms=frozenset(_ALARMS[one["alarm"]] for one in alarms),
+        alarms=frozenset(_ALARMS[alarm["alarm"]] for alarm in alarms),
         tag=_first(lines, "tag"),
         has_log=not lines.all("no-log"),
         initial_members=tuple(_member("", url, name) for name, _, url in initial),

@@ -56,7 +56,7 @@ class KubeletCertificates:
                 await self.run.await_idle(issuer)
                 names, self._waiting = sorted({name, *self._waiting}), set()
                 issue = StepId(step_id.hop, step_id.stage, issuer.name, ISSUE.name)
-                message = "".join(f"{one} {self.run.plan.nodes[one].address}\n" for one in names)
+                message = "".join(f"{node} {self.run.plan.nodes[node].address}\n" for node in names)
                 _, reply = await self._exchange(issue, ISSUE, message.encode())
                 for line in reply.splitlines(keepends=True):
                     worker, _, certificate = line.partition(b" ")

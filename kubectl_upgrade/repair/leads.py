@@ -47,9 +47,9 @@ def with_known_nodes(leads: Leads) -> Leads:
         if saved := state.remembered_nodes(ca_hash):
             nodes, when = saved
             run = _with_last_run(leads, since=when.isoformat())
-            control_planes = {one.name: one for one in (*nodes.control_planes, *run.control_planes)}
-            valid = tuple(one for one in control_planes.values() if is_node_address(one.address))
-            workers = tuple(one for one in run.workers or nodes.workers if is_node_address(one.address))
+            control_planes = {machine.name: machine for machine in (*nodes.control_planes, *run.control_planes)}
+            valid = tuple(machine for machine in control_planes.values() if is_node_address(machine.address))
+            workers = tuple(machine for machine in run.workers or nodes.workers if is_node_address(machine.address))
             return replace(leads, control_planes=valid, workers=workers)
     return _with_last_run(leads)
 

@@ -41,11 +41,15 @@ def before_etcd(node: NodeState) -> Iterator[PreflightEntry]:
     if not isinstance(node.health, Health):
         return
     obstacles = tuple(
-        one
-        for one in node.health.failures
-        if one.link == "runtime"
-        or (one.link == "kubelet" and one.state in {"crashed", "out-of-memory", "masked"} and not _will_start(node))
-        or (one.link in {"etcd", "kube-apiserver"} and one.state == "unparsable")
+        failure
+        for failure in node.health.failures
+        if failure.link == "runtime"
+        or (
+            failure.link == "kubelet"
+            and failure.state in {"crashed", "out-of-memory", "masked"}
+            and not _will_start(node)
+        )
+        or (failure.link in {"etcd", "kube-apiserver"} and failure.state == "unparsable")
     )
     if cause := first_cause(node.name, replace(node.health, failures=obstacles)):
         yield _finding("blocker", node, cause)
@@ -64,12 +68,14 @@ def why_etcd_is_down(node: NodeState) -> PreflightEntry:
     return finding("blocker", "etcd-member", node.name, f"etcd did not respond; {why}", "plan again")
 
 
-def unexplained_faults(survey: Survey, found: Sequence[PreflightEntry], *, repairs: bool) -> list[PreflightEntry]:
-    """The faults that `found` does not explain. They block only if the plan `repairs` nothing."""
+def unexplained_faults(
+    survey: Survey, prior_findings: Sequence[PreflightEntry], *, repairs: bool
+) -> list[PreflightEntry]:
+    """The faults that `prior_findings` do not explain. They block only if the plan `repairs` nothing."""
     result: Result = "warn" if repairs else "blocker"
     # a warning accounts for a node only if the plan acts on it, or is blocked anyway
-    decided = repairs or any(entry.result == "blocker" for entry in found)
-    explained = {entry.node for entry in found if decided and entry.result in {"blocker", "warn", "waived"}}
+    decided = repairs or any(entry.result == "blocker" for entry in prior_findings)
+    explained = {entry.node for entry in prior_findings if decided and entry.result in {"blocker", "warn", "waived"}}
     working = None not in explained and any(node.serves for node in survey.control_planes)
     not_ready = survey.not_ready()
     findings = []
@@ -95,10 +101,10 @@ def unexplained_faults(survey: Survey, found: Sequence[PreflightEntry], *, repai
     return findings
 
 
-def of_workers(survey: Survey, found: Sequence[PreflightEntry]) -> list[PreflightEntry]:
+def of_workers(survey: Survey, prior_findings: Sequence[PreflightEntry]) -> list[PreflightEntry]:
     """Warnings about the workers, for a diagnosis that has ended early at a broken control plane node."""
     workers = {node.name for node in survey.workers if not node.expired()}
-    return [entry for entry in unexplained_faults(survey, found, repairs=True) if entry.node in workers]
+    return [entry for entry in unexplained_faults(survey, prior_findings, repairs=True) if entry.node in workers]
 
 
 def _is_own_fault(survey: Survey, node: NodeState, cause: Cause, *, working: bool, decided: bool) -> bool:

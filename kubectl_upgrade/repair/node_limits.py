@@ -29,8 +29,8 @@ class NodeLimits:
 
 def node_limits(output: FactOutput) -> NodeLimits:
     """A fact that fails blocks no repair, because the actions test the disk and the trial before anything stops."""
-    found = read(output, _limits)
-    return NodeLimits() if isinstance(found, Unknown) else found
+    limits = read(output, _limits)
+    return NodeLimits() if isinstance(limits, Unknown) else limits
 
 
 def _limits(lines: Lines) -> NodeLimits:

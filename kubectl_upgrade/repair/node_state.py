@@ -129,32 +129,34 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
         fix = confirm if UNKNOWN_HOST_KEY in error.message else error.fix
         return Unknown(f"{error.message}; {fix}" if fix else error.message)
     after = int(world.clock.now().timestamp())
-    who, found = identity(outputs["identity"]), certificates(outputs["certificates"])
+    who, pki = identity(outputs["identity"]), certificates(outputs["certificates"])
     services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
     failure = Unknown if member is None else Damaged
     links = health(outputs["health"])
-    if isinstance(links, Health) and any((one.link, one.state) == ("etcd", "unparsable") for one in links.failures):
+    if isinstance(links, Health) and any(
+        (fault.link, fault.state) == ("etcd", "unparsable") for fault in links.failures
+    ):
         member = None  # the manifest blocks every repair, and its finding says more than the failure of repair-etcd
     if isinstance(who, Unknown):
         return failure(f"{machine.address} cannot be identified: {who.reason}")
-    name, trusted = who.user.removeprefix("system:node:"), [one for one in who.authorities if one in ca_hashes]
+    name, trusted = who.user.removeprefix("system:node:"), [ca for ca in who.authorities if ca in ca_hashes]
     if not trusted or not is_node_name(name):
         return Unknown(f"{machine.address} is not a node of this cluster: its kubelet has another CA or identity")
-    if isinstance(found, Unknown) or isinstance(services, Unknown) or isinstance(member, Unknown):
-        reasons = (fact.reason for fact in (found, services, member) if isinstance(fact, Unknown))
+    if isinstance(pki, Unknown) or isinstance(services, Unknown) or isinstance(member, Unknown):
+        reasons = (fact.reason for fact in (pki, services, member) if isinstance(fact, Unknown))
         return failure(f"{name} cannot be inspected: {'; '.join(reasons)}")
     record, saved = run(outputs["run"]), backups(outputs["backups"])
     return NodeState(
         machine=Machine(name, machine.address),
         ca_hash=trusted[0],
-        clock_offset=found.now - min(max(found.now, before), after),
+        clock_offset=pki.now - min(max(pki.now, before), after),
         limits=node_limits(outputs["repair-limits"]),
-        certificates=found,
+        certificates=pki,
         services=services,
         health=links,
         etcd=member,
         run="" if isinstance(record, Unknown) else record.run,
-        backups=() if isinstance(saved, Unknown) else tuple(one for one in saved if one.complete),
+        backups=() if isinstance(saved, Unknown) else tuple(backup for backup in saved if backup.complete),
         snapshot=read(outputs["repair-snapshot"], parse_data) if snapshot else None,
     )
 

@@ -44,7 +44,7 @@ def require_success(failures: Sequence[str]) -> None:
 async def await_outcome(world: World, plan: RepairPlan, leads: Leads, failed_writes: Mapping[str, str]) -> Outcome:
     """Diagnose the cluster until it is healthy, needs another plan, or has had time to settle."""
     gone = {*plan.gone, *(machine.address for machine in plan.gone_machines)}
-    remaining = tuple(one for one in leads.control_planes if gone.isdisjoint((one.name, one.address)))
+    remaining = tuple(machine for machine in leads.control_planes if gone.isdisjoint((machine.name, machine.address)))
     leads = replace(leads, control_planes=remaining)
     end = world.clock.monotonic() + _SETTLE_SECONDS
     while True:
@@ -54,8 +54,8 @@ async def await_outcome(world: World, plan: RepairPlan, leads: Leads, failed_wri
         )
         blockers = outcome.next_plan.blockers
         pending = [*outcome.failures]
-        if all(one.check in _MAY_SETTLE for one in blockers):
-            pending += (f"{one.node}: {one.check}" for one in blockers)
+        if all(blocker.check in _MAY_SETTLE for blocker in blockers):
+            pending += (f"{blocker.node}: {blocker.check}" for blocker in blockers)
         if not pending or failed_writes or world.clock.monotonic() >= end:
             break
         with track_wait(f"waiting for the cluster to settle ({pending[0]})", None, routine=True):
@@ -91,9 +91,9 @@ def _second_cluster(plan: RepairPlan, survey: Survey) -> Iterator[str]:
     if len(clusters) > 1:
         sides = "; ".join(f"{cluster} on {some_of(names)}" for cluster, names in clusters.items())
         yield f"there is more than one etcd cluster: {sides}"
-    for one in survey.absent():
-        if plan.restore and one.addresses & survey.listening:
-            yield f"etcd is running on {one.machines[0].name}, which is not a member of the repaired cluster"
+    for missing in survey.absent():
+        if plan.restore and missing.addresses & survey.listening:
+            yield f"etcd is running on {missing.machines[0].name}, which is not a member of the repaired cluster"
 
 
 def _own_faults(plan: RepairPlan, survey: Survey) -> Iterator[str]:
@@ -105,6 +105,6 @@ def _own_faults(plan: RepairPlan, survey: Survey) -> Iterator[str]:
             if not node.etcd.quorum:
                 yield f"etcd on {name} has no quorum"
             yield from (f"etcd on {name} has the alarm {alarm}" for alarm in sorted(node.etcd.alarms))
-    for one in survey.absent():
-        if one.current and one.aliases.intersection(plan.gone):
-            yield f"{one.source} still lists {one.machines[0].name}"
+    for missing in survey.absent():
+        if missing.current and missing.aliases.intersection(plan.gone):
+            yield f"{missing.source} still lists {missing.machines[0].name}"

@@ -24,7 +24,9 @@ async def verify_data(world: World, survey: Survey) -> None:
     """Record in the survey which members have damaged data, and which could not be tested."""
     tests = _DataTests(world, survey)
     silent = [
-        name for name, one in tests.members.items() if (one.data or one.unreadable) and one.has_log and not one.answers
+        name
+        for name, member in tests.members.items()
+        if (member.data or member.unreadable) and member.has_log and not member.answers
     ]
     await asyncio.gather(*(tests.open_copy(name) for name in silent if not survey.nodes[name].services.held))
     if any("CORRUPT" in member.alarms for member in tests.members.values()):
@@ -62,32 +64,36 @@ class _DataTests:
         hashes = await self._hashes(0)
         expected, majority = self._majority(hashes)
         self.survey.hashes_agree = expected is not None
-        for name, found in hashes.items():
-            if isinstance(found, Unknown):
-                self._record(name, unverified=found.reason)
-            elif expected and found != expected:
+        for name, actual in hashes.items():
+            if isinstance(actual, Unknown):
+                self._record(name, unverified=actual.reason)
+            elif expected and actual != expected:
                 self._record(name, damage=_differs(expected, majority))
 
-    async def _compare_copy(self, name: str, found: KeyHash) -> None:
+    async def _compare_copy(self, name: str, actual: KeyHash) -> None:
         """kubeadm lets etcd make the same comparison when it starts, and exit if it fails."""
-        expected, majority = self._majority(await self._hashes(found.revision))
-        if expected and expected.compacted == found.compacted < found.revision and expected.value != found.value:
+        expected, majority = self._majority(await self._hashes(actual.revision))
+        if expected and expected.compacted == actual.compacted < actual.revision and expected.value != actual.value:
             self._record(name, damage=_differs(expected, majority))
 
     async def _hashes(self, revision: int) -> dict[str, Maybe[KeyHash]]:
         """Of the members with quorum. Revision 0 is each member's current one."""
 
         async def hash_of(name: str) -> Maybe[KeyHash]:
-            found = await self._probe(name, f"repair-hash {revision}", parse_hash, f"hashing etcd's data on {name}")
-            return found if isinstance(found, Unknown) else replace(found, revision=revision or found.revision)
+            key_hash = await self._probe(name, f"repair-hash {revision}", parse_hash, f"hashing etcd's data on {name}")
+            return (
+                key_hash if isinstance(key_hash, Unknown) else replace(key_hash, revision=revision or key_hash.revision)
+            )
 
         names = [name for name, member in self.members.items() if member.quorum]
         return dict(zip(names, await asyncio.gather(*map(hash_of, names)), strict=True))
 
     def _majority(self, hashes: dict[str, Maybe[KeyHash]]) -> tuple[KeyHash | None, list[str]]:
-        for found, count in Counter(one for one in hashes.values() if isinstance(one, KeyHash)).items():
+        for candidate, count in Counter(
+            key_hash for key_hash in hashes.values() if isinstance(key_hash, KeyHash)
+        ).items():
             if count >= self.survey.majority:
-                return found, [name for name in hashes if hashes[name] == found]
+                return candidate, [name for name in hashes if hashes[name] == candidate]
         return None, []
 
     async def _probe(self, name: str, fact: str, parse: Callable[[Lines], T], doing: str) -> Maybe[T]:

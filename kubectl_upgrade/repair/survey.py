@@ -95,7 +95,7 @@ class Survey:
 
     def listed(self, role: str) -> list[Machine]:
         """The Nodes with this role, according to all API servers that work."""
-        roles = {one: has for node in self.control_planes if node.serves for one, has in node.services.nodes.items()}
+        roles = {name: has for node in self.control_planes if node.serves for name, has in node.services.nodes.items()}
         return [machine for machine, has in roles.items() if has == role and is_node_address(machine.address)]
 
     @property
@@ -106,7 +106,7 @@ class Survey:
             for node in self.control_planes
             if node.etcd and node.data
         ]
-        return max(known, key=lambda one: one[0])[1] if known else ()
+        return max(known, key=lambda ranked: ranked[0])[1] if known else ()
 
     @property
     def majority(self) -> int:
@@ -117,13 +117,13 @@ class Survey:
 
     def absent(self) -> list[Absent]:
         """The control planes that any source knows, and that were not found."""
-        found = {word for node in self.control_planes for word in (node.name, node.machine.address)}
+        present = {word for node in self.control_planes for word in (node.name, node.machine.address)}
         absent: list[Absent] = []
         for machine, source in self._expected():
             aliases = {machine.name, machine.address}
-            if aliases & found or (machine.name in self.nodes and not source.current):
+            if aliases & present or (machine.name in self.nodes and not source.current):
                 continue
-            if same := next((one for one in absent if one.aliases & aliases), None):
+            if same := next((other for other in absent if other.aliases & aliases), None):
                 same.machines.append(machine)
                 if source.current and not same.current:
                     same.source, same.current = source.name, True
@@ -157,8 +157,8 @@ class Survey:
         """Whether the member should exist, but runs on none of the nodes that were found."""
         if member.host in _LOOPBACK:
             return False
-        found = (node.etcd for node in self.control_planes if node.etcd)
-        if any(etcd.is_member(member) or etcd.peer_url == member.peer_url for etcd in found):
+        etcds = (node.etcd for node in self.control_planes if node.etcd)
+        if any(etcd.is_member(member) or etcd.peer_url == member.peer_url for etcd in etcds):
             return False
         was_removed = any(member.id in node.data.removed for node in self.control_planes if node.data)
         return source.current or not was_removed

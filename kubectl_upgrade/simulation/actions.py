@@ -285,8 +285,8 @@ _OPTIONAL = {
 @cache
 def known_actions() -> tuple[str, ...]:
     """Names of all files in node/actions."""
-    found = [path.removesuffix(".sh").partition("/") for path in bundle()]
-    return tuple(name for directory, _, name in found if directory == "actions")
+    paths = [path.removesuffix(".sh").partition("/") for path in bundle()]
+    return tuple(name for directory, _, name in paths if directory == "actions")
 
 
 def model_of(action: str, args: Sequence[str]) -> Model:

@@ -55,9 +55,9 @@ class Admission:
         for service in filter(None, (webhook.service for webhook in self._webhooks)):
             namespace, name = service.split("/")
             metadata = {"name": name, "namespace": namespace, "labels": {"kubernetes.io/service-name": name}}
-            found = self._store.find(ENDPOINT_SLICES, name, namespace)
-            found = found or self._store.add(ENDPOINT_SLICES, {"metadata": metadata})
-            found["endpoints"] = self._endpoints(service)
+            endpoint_slice = self._store.find(ENDPOINT_SLICES, name, namespace)
+            endpoint_slice = endpoint_slice or self._store.add(ENDPOINT_SLICES, {"metadata": metadata})
+            endpoint_slice["endpoints"] = self._endpoints(service)
 
     def _endpoints(self, service: str) -> list[Json]:
         namespace, name = service.split("/")
@@ -72,7 +72,7 @@ class Admission:
 
     def _fails(self, webhook: Webhook) -> bool:
         """Whether it cannot be called, and its failurePolicy does not allow for that."""
-        if webhook.service and any(one["conditions"]["ready"] for one in self._endpoints(webhook.service)):
+        if webhook.service and any(endpoint["conditions"]["ready"] for endpoint in self._endpoints(webhook.service)):
             return False
         configuration = self._store.find(VALIDATING_WEBHOOKS, webhook.name)
         return configuration is not None and configuration["webhooks"][0]["failurePolicy"] == "Fail"

@@ -67,8 +67,8 @@ class SimulatedApi:
             at = _collection(path)
             if at.collection == ENDPOINT_SLICES:
                 self._cluster.admission.update_endpoints()
-            found = self._cluster.store.select(at, labels, fields)
-            return [self._show(at, obj) for obj in found]
+            selected = self._cluster.store.select(at, labels, fields)
+            return [self._show(at, obj) for obj in selected]
 
     async def list_mapped(
         self,
@@ -81,10 +81,10 @@ class SimulatedApi:
     ) -> tuple[T, ...]:
         async with self._request("list", path):
             at = _collection(path)
-            found = self._cluster.store.select(at, labels, fields)
+            selected = self._cluster.store.select(at, labels, fields)
             show = copy_with_status if shape is dict else with_status  # any other shape makes its own copy
-            made = (keep(reduce_to_shape(show(self._cluster, at.collection, obj), shape)) for obj in found)
-            return tuple(one for one in made if one is not None)
+            made = (keep(reduce_to_shape(show(self._cluster, at.collection, obj), shape)) for obj in selected)
+            return tuple(mapped for mapped in made if mapped is not None)
 
     async def dry_run_create(self, path: str, body: Json) -> Json:
         async with self._request("rehearse", path):

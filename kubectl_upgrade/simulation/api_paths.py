@@ -124,15 +124,15 @@ def locate(path: str) -> Location:
     if len(rest) > 2 and rest[0] == "namespaces":  # noqa: PLR2004 - namespaces/NS/RESOURCE
         namespace, rest = rest[1], rest[2:]
     collection, name, subresource = [*rest, "", "", ""][:3]
-    found = Location(f"{group}/{collection}", namespace, name, subresource)
-    if found.collection not in RESOURCES or len(rest) > 3 or (bool(rest) and "" in rest):  # noqa: PLR2004 - as above
+    location = Location(f"{group}/{collection}", namespace, name, subresource)
+    if location.collection not in RESOURCES or len(rest) > 3 or (bool(rest) and "" in rest):  # noqa: PLR2004 - as above
         raise UnplannedError(f"no such path is modelled: {path}")
-    if subresource and (found.collection, subresource) not in _SUBRESOURCES:
+    if subresource and (location.collection, subresource) not in _SUBRESOURCES:
         raise UnplannedError(f"no such subresource is modelled: {path}")
-    namespaced = RESOURCES[found.collection][1]
+    namespaced = RESOURCES[location.collection][1]
     if bool(namespace) > namespaced or (name and bool(namespace) != namespaced):
-        raise UnplannedError(f"{found.kind} is {'' if namespaced else 'not '}in a namespace: {path}")
-    return found
+        raise UnplannedError(f"{location.kind} is {'' if namespaced else 'not '}in a namespace: {path}")
+    return location
 
 
 def discovery(path: str) -> Json:

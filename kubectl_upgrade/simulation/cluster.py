@@ -166,10 +166,10 @@ class ModelCluster:
             self.store.touch(self.node_object(node))
 
     def node_object(self, node: Node) -> Json:
-        found = self.store.find(NODES, node.name)
-        if found is None:
+        obj = self.store.find(NODES, node.name)
+        if obj is None:
             raise UnplannedError(f"{node.name} has no Node object")
-        return found
+        return obj
 
     # etcd and the API
 
@@ -227,9 +227,9 @@ class ModelCluster:
         """Read kubeadm-config after a client changed it: kubeadm uses its etcd tag and its components' arguments."""
         there = self.store.find(CONFIG_MAPS, "kubeadm-config", objects.KUBE_SYSTEM)
         if there is not None:
-            found = yaml.safe_load(there["data"]["ClusterConfiguration"])
-            self.configuration.etcd_tag = found["etcd"].get("local", {}).get("imageTag", "none")
-            self.configuration.take_arguments(found)
+            config = yaml.safe_load(there["data"]["ClusterConfiguration"])
+            self.configuration.etcd_tag = config["etcd"].get("local", {}).get("imageTag", "none")
+            self.configuration.take_arguments(config)
 
     def publish_configuration(self) -> None:
         """Write the ConfigMaps kubeadm-config, kubelet-config and kube-proxy."""

@@ -56,10 +56,10 @@ class Configuration:
         subpath = "/coredns" if repository == REGISTRY else ""
         return f"{repository}{subpath}/coredns:{release(version).coredns if self.dns_tag == 'none' else self.dns_tag}"
 
-    def take_arguments(self, found: Json) -> None:
+    def take_arguments(self, config: Json) -> None:
         """Read the extraArgs of all components from a ClusterConfiguration."""
         for component, path in SECTIONS.items():
-            section = found
+            section = config
             for key in path.split("."):
                 section = section.get(key) or {}
             arguments = section.get("extraArgs") or []

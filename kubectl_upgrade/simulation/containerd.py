@@ -18,7 +18,7 @@ def fact(cluster: ModelCluster, node: Node, requested: str = "") -> list[str]:
     version = containerd_version(node.runtime)
     lines = [f"version {version or 'none'}"]
     if version and requested:
-        lines += ["package containerd", f"installed {version}", *(f"offered {one}" for one in _OFFERED)]
+        lines += ["package containerd", f"installed {version}", *(f"offered {offer}" for offer in _OFFERED)]
     return lines
 
 

@@ -26,10 +26,10 @@ _YEAR = 365 * _DAY
 def observe(cluster: ModelCluster, node: Node, facts: Sequence[str]) -> dict[str, FactOutput]:
     """Return the output of each fact by name; UnplannedError for a fact that is not simulated."""
     asked = [fact.split(" ") for fact in facts]
-    return {name: _one(cluster, node, name, arguments) for name, *arguments in asked}
+    return {name: _observe_fact(cluster, node, name, arguments) for name, *arguments in asked}
 
 
-def _one(cluster: ModelCluster, node: Node, fact: str, arguments: Sequence[str]) -> FactOutput:
+def _observe_fact(cluster: ModelCluster, node: Node, fact: str, arguments: Sequence[str]) -> FactOutput:
     if fact not in FACTS or not _accepts(fact, len(arguments)):
         raise UnplannedError(f"no such fact is modelled: {' '.join((fact, *arguments))}")
     try:
@@ -42,8 +42,8 @@ def _one(cluster: ModelCluster, node: Node, fact: str, arguments: Sequence[str])
 def _accepts(fact: str, count: int) -> bool:
     """Whether a fact takes this many arguments, according to its model's signature. A list must not be empty."""
     _cluster, _node, *parameters = inspect.signature(FACTS[fact]).parameters.values()
-    single = [one for one in parameters if one.kind is not one.VAR_POSITIONAL]
-    required = sum(one.default is one.empty for one in single)
+    single = [parameter for parameter in parameters if parameter.kind is not parameter.VAR_POSITIONAL]
+    required = sum(parameter.default is parameter.empty for parameter in single)
     if single == parameters:
         return required <= count <= len(single)
     return count >= max(required, 1)
@@ -108,11 +108,11 @@ def _kubelet_settings(cluster: ModelCluster, node: Node) -> list[str]:
 
 def _kubeadm_objects(cluster: ModelCluster, _: Node) -> list[str]:
     """Only CoreDNS can have other resources than kubeadm gives it."""
-    found = cluster.store.find(DEPLOYMENTS, "coredns", objects.KUBE_SYSTEM)
-    here = found["spec"]["template"]["spec"]["containers"][0]["resources"] if found else objects.DNS_RESOURCES
+    coredns = cluster.store.find(DEPLOYMENTS, "coredns", objects.KUBE_SYSTEM)
+    here = coredns["spec"]["template"]["spec"]["containers"][0]["resources"] if coredns else objects.DNS_RESOURCES
     lines = []
-    for word, one, other in (("lost", here, objects.DNS_RESOURCES), ("back", objects.DNS_RESOURCES, here)):
-        for kind, sizes in one.items():
+    for word, resources, other in (("lost", here, objects.DNS_RESOURCES), ("back", objects.DNS_RESOURCES, here)):
+        for kind, sizes in resources.items():
             for name, size in sizes.items():
                 if (other.get(kind) or {}).get(name) != size:
                     path = ("spec", "template", "spec", "containers", "[coredns]", "resources", kind, name)
@@ -192,7 +192,7 @@ def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
 
 
 def _run(_: ModelCluster, node: Node) -> list[str]:
-    manifests = [f"manifest {component} {found}" for component, found in node.kept_manifests.items()]
+    manifests = [f"manifest {component} {checksum}" for component, checksum in node.kept_manifests.items()]
     back = ["stepped-back kubelet"] if node.stepped_back else []
     return [*node.records(), *manifests, *back]
 

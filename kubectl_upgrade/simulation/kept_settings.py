@@ -31,29 +31,29 @@ def drop_edits(node: Node, component: str) -> None:
 
 def without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
     """These flags without the feature gates that keep-settings has named in this run."""
-    recorded, found = kept_settings(node), []
+    recorded, remaining = kept_settings(node), []
     for flag in flags:
         name, _, value = flag.partition("=")
         if name != "--feature-gates":
-            found.append(flag)
+            remaining.append(flag)
         elif rest := ",".join(entry for entry in value.split(",") if f"drop={entry}" not in recorded):
-            found.append(f"{name}={rest}")
-    return found
+            remaining.append(f"{name}={rest}")
+    return remaining
 
 
 def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[str, str]]) -> None:
     """Set the resource requests and limits of CoreDNS, if it is installed."""
-    found = cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-    if found is not None:
-        found["spec"]["template"]["spec"]["containers"][0]["resources"] = copy_json(resources)
+    coredns = cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
+    if coredns is not None:
+        coredns["spec"]["template"]["spec"]["containers"][0]["resources"] = copy_json(resources)
 
 
 async def keep_dns_resources(action: Action, *resources: str) -> None:
     """Set single resources, such as `limits.memory=1Gi`."""
     async with action.phase("patch"):
         await action.takes(1)
-        found = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-        there = found["spec"]["template"]["spec"]["containers"][0]["resources"] if found is not None else {}
+        coredns = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
+        there = coredns["spec"]["template"]["spec"]["containers"][0]["resources"] if coredns is not None else {}
         kinds = {kind: dict(there.get(kind) or {}) for kind in ("limits", "requests")}
         for name, _, value in (resource.partition("=") for resource in resources):
             kind, _, what = name.partition(".")

@@ -343,11 +343,11 @@ def name_runtime(action: Action, version: Version) -> None:
 
 def _annotate(action: Action, named: Mapping[str, str]) -> None:
     """Replace the Node's CRI socket annotation."""
-    found = action.cluster.node_object(action.node)
-    others = {name: value for name, value in found["metadata"]["annotations"].items() if name != CRI_SOCKET}
-    if found["metadata"]["annotations"] != {**others, **named}:
-        found["metadata"]["annotations"] = {**others, **named}
-        action.cluster.store.touch(found)
+    node_object = action.cluster.node_object(action.node)
+    others = {name: value for name, value in node_object["metadata"]["annotations"].items() if name != CRI_SOCKET}
+    if node_object["metadata"]["annotations"] != {**others, **named}:
+        node_object["metadata"]["annotations"] = {**others, **named}
+        action.cluster.store.touch(node_object)
 
 
 def _cleaned_flags(node: Node, target: Version) -> list[str]:

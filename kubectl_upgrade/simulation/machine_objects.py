@@ -149,7 +149,7 @@ def strategy_of(of: Json) -> str:
 
 def set_condition(obj: Json, kind: str, status: str, reason: str, message: str) -> None:
     """Set a condition, and replace an earlier one of the same type."""
-    others = [one for one in obj["status"]["conditions"] if one["type"] != kind]
+    others = [condition for condition in obj["status"]["conditions"] if condition["type"] != kind]
     obj["status"]["conditions"] = [*others, {"type": kind, "status": status, "reason": reason, "message": message}]
 
 

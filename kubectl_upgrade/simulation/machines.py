@@ -284,8 +284,8 @@ class Machines:
     def _machine_set(self, deployment: Json) -> Json:
         obj = machine_objects.machine_set_object(deployment)
         collection = self._path(deployment["apiVersion"], "machinesets")
-        found = self._cluster.store.find(collection, obj["metadata"]["name"], obj["metadata"]["namespace"])
-        return found or self._cluster.store.add(collection, obj)
+        existing = self._cluster.store.find(collection, obj["metadata"]["name"], obj["metadata"]["namespace"])
+        return existing or self._cluster.store.add(collection, obj)
 
     def _join(self, deployment: Json, machine: Json) -> None:
         """Let a Machine's node join the cluster."""

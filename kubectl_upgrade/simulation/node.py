@@ -318,7 +318,7 @@ class Node(NodeWithHelper):
     def next_kernel(self) -> str:
         """The kernel that the next boot starts."""
         installed = [update for update in self.fetched_updates or () if update not in self.updates]
-        return next((found[1] for update in installed if (found := _KERNEL.match(update))), self.kernel)
+        return next((match[1] for update in installed if (match := _KERNEL.match(update))), self.kernel)
 
     def running(self, component: str) -> bool:
         return component in self.static_pods and self.static_pods[component].running

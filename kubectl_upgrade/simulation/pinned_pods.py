@@ -37,15 +37,17 @@ def _start(pod: Json, pull_error: str) -> None:
 
 
 def _rejection(cluster: ModelCluster, name: str, tolerations: list[Json]) -> str:
-    found = cluster.store.find(NODES, name)
-    if found is None:
+    obj = cluster.store.find(NODES, name)
+    if obj is None:
         return "node(s) didn't match Pod's node affinity/selector"
     node = cluster.nodes[name]
-    taints = list(found["spec"].get("taints", ()))
+    taints = list(obj["spec"].get("taints", ()))
     if not cluster.ready(node):
         taints.append(_NOT_READY)
     for taint in taints:
-        if taint["effect"] != "PreferNoSchedule" and not any(_tolerates(one, taint) for one in tolerations):
+        if taint["effect"] != "PreferNoSchedule" and not any(
+            _tolerates(toleration, taint) for toleration in tolerations
+        ):
             return "node(s) had untolerated taint(s)"
     return "Too many pods" if len(cluster.store.pods_on(name)) >= node.max_pods else ""
 

@@ -31,9 +31,9 @@ def current_state(action: Action) -> SavedState:
         edits={name: tuple(static.by_hand) for name, static in node.static_pods.items() if static.by_hand},
         configuration=deepcopy(configuration),
         config_maps={
-            name: copy_json(found)
+            name: copy_json(config_map)
             for name in _CONFIG_MAPS
-            if node.admin_conf and (found := action.cluster.store.find(CONFIG_MAPS, name, KUBE_SYSTEM))
+            if node.admin_conf and (config_map := action.cluster.store.find(CONFIG_MAPS, name, KUBE_SYSTEM))
         },
         dns_resources=_dns_resources(action),
         uploads=bool(node.uploads),
@@ -42,8 +42,12 @@ def current_state(action: Action) -> SavedState:
 
 
 def _dns_resources(action: Action) -> Json:
-    found = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-    return {} if found is None else copy_json(found["spec"]["template"]["spec"]["containers"][0].get("resources") or {})
+    coredns = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
+    return (
+        {}
+        if coredns is None
+        else copy_json(coredns["spec"]["template"]["spec"]["containers"][0].get("resources") or {})
+    )
 
 
 async def restore_objects(action: Action, backup: str) -> None:

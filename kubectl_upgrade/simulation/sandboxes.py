@@ -43,8 +43,8 @@ def _runtime_error(cluster: ModelCluster, pod: Json, error: str) -> str:
 def _warn(cluster: ModelCluster, pod: Json, message: str) -> None:
     about = {"kind": "Pod", **{key: pod["metadata"][key] for key in ("name", "namespace", "uid")}}
     metadata = {"name": f"{about['name']}.{about['uid']}", "namespace": about["namespace"]}
-    found = cluster.store.find(EVENTS, metadata["name"], metadata["namespace"])
-    if found is None or found["message"] != message:
+    existing = cluster.store.find(EVENTS, metadata["name"], metadata["namespace"])
+    if existing is None or existing["message"] != message:
         event = {"type": "Warning", "reason": _REASON, "message": message, "involvedObject": about}
         cluster.store.add(EVENTS, {"apiVersion": "v1", "kind": "Event", "metadata": metadata, **event})
         cluster.store.touch(pod)

@@ -36,15 +36,15 @@ def label_tests(selector: str) -> list[Test]:
 
 
 def _label_test(part: str, selector: str) -> Test:
-    if found := _SET.fullmatch(part):
-        values = {value.strip() for value in found["values"].split(",")}
-        key, inside = found["key"], found["op"] == "in"
+    if match := _SET.fullmatch(part):
+        values = {value.strip() for value in match["values"].split(",")}
+        key, inside = match["key"], match["op"] == "in"
         return lambda labels: (labels.get(key) in values) == inside
-    if found := _EQUALITY.fullmatch(part):
-        key, value, equal = found["key"], found["value"], found["op"] != "!="
+    if match := _EQUALITY.fullmatch(part):
+        key, value, equal = match["key"], match["value"], match["op"] != "!="
         return lambda labels: (labels.get(key) == value) == equal
-    if found := _EXISTS.fullmatch(part):
-        key, wanted = found["key"], not found["absent"]
+    if match := _EXISTS.fullmatch(part):
+        key, wanted = match["key"], not match["absent"]
         return lambda labels: (key in labels) == wanted
     raise UnplannedError(f"the API server would not understand the label selector {selector!r}")
 
@@ -55,10 +55,10 @@ def field_terms(selector: str, kind: str) -> list[tuple[str, str, bool]]:
         return []
     terms = []
     for part in selector.split(","):
-        found = _FIELD.fullmatch(part.strip())
-        if found is None or found["key"] not in _FIELDS.get(kind, _OTHER_FIELDS):
+        match = _FIELD.fullmatch(part.strip())
+        if match is None or match["key"] not in _FIELDS.get(kind, _OTHER_FIELDS):
             raise UnplannedError(f"the API server cannot select a {kind} by {part!r}")
-        terms.append((found["key"], found["value"], found["op"] != "!="))
+        terms.append((match["key"], match["value"], match["op"] != "!="))
     return terms
 
 

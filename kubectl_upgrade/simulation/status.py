@@ -46,7 +46,7 @@ def disruptions_allowed(cluster: ModelCluster, obj: Json) -> int:
 def _node(cluster: ModelCluster, obj: Json) -> Json:
     node = cluster.nodes[obj["metadata"]["name"]]
     ready = cluster.ready(node)
-    pressures = {one["type"]: one for one in obj.get("status", {}).get("conditions", ())}
+    pressures = {condition["type"]: condition for condition in obj.get("status", {}).get("conditions", ())}
     return {
         **obj.get("status", {}),
         "addresses": [
@@ -156,8 +156,8 @@ def _budget(cluster: ModelCluster, obj: Json) -> Json:
     spec = obj["spec"]
     # unlike a ReplicaSet, a StatefulSet lacks a pod for a while after an eviction
     owners = cluster.store.within(STATEFUL_SETS, obj["metadata"]["namespace"])
-    chosen = [one for one in owners if matches_labels(one["spec"]["template"], spec["selector"]["matchLabels"])]
-    expected = sum(one["spec"]["replicas"] for one in chosen) or len(pods)
+    chosen = [owner for owner in owners if matches_labels(owner["spec"]["template"], spec["selector"]["matchLabels"])]
+    expected = sum(owner["spec"]["replicas"] for owner in chosen) or len(pods)
     desired = spec["minAvailable"] if "minAvailable" in spec else expected - int(spec["maxUnavailable"])
     return {
         "currentHealthy": healthy,

@@ -63,13 +63,13 @@ class Store:
         """The objects that match the selectors, in the order of etcd's keys."""
         terms = field_terms(fields, at.kind)
         tests = label_tests(labels)
-        found = [
+        selected = [
             obj
             for obj in self._candidates(at, terms)
             if all(test(obj["metadata"].get("labels", {})) for test in tests)
             and all(has_field(obj, field, value) == equal for field, value, equal in terms)
         ]
-        return sorted(found, key=_key)
+        return sorted(selected, key=_key)
 
     def create(self, at: Location, body: Json) -> Json:
         """Add an object to a collection, as a POST does; ConflictError when its name is taken."""

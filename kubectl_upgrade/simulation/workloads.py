@@ -254,10 +254,10 @@ class Workloads:
         image = spec["template"]["spec"]["containers"][0]["image"]
         revision = identity.digest(*objects.revision(spec["template"]))[:9]
         name = f"{metadata['name']}-{revision}"
-        found = self._cluster.store.find(REPLICA_SETS, name, metadata["namespace"])
+        existing = self._cluster.store.find(REPLICA_SETS, name, metadata["namespace"])
         labels = {**spec["template"]["metadata"]["labels"], "pod-template-hash": revision}
-        if found:
-            return found
+        if existing:
+            return existing
         made = objects.workload(
             "ReplicaSet", name, metadata["namespace"], image, labels=labels, replicas=spec["replicas"]
         )

@@ -21,7 +21,10 @@ def only_permanent_gates_are_dropped(resolved: ResolvedPlan) -> Iterator[Problem
             dropped += [(i, f"kubelet/{gate}") for i, step in stage.steps(KeepSettings) for gate in step.dropped_gates]
             for index, gate in dropped:
                 component, _, setting = gate.partition("/")
-                if all(one.setting != setting for one in permanent_gates(component, Version(0, 0, 0), hop.hop.to)):
+                if all(
+                    permanent.setting != setting
+                    for permanent in permanent_gates(component, Version(0, 0, 0), hop.hop.to)
+                ):
                     yield Problem(
                         stage.at(index),
                         f"{setting} is not permanent in {hop.hop.to.line}, so dropping it may change a feature",

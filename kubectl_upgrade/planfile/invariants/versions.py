@@ -63,8 +63,8 @@ def steps_reach_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
             return
         versions = _final_versions(resolved, hop)
         for component in (*_CONTROL_PLANE.values(), "kubelet"):
-            wrong = [(node, found) for (node, name), found in versions.items() if name == component]
-            wrong = [(node, found) for node, found in wrong if not hop.hop.is_reached(found)]
+            wrong = [(node, version) for (node, name), version in versions.items() if name == component]
+            wrong = [(node, version) for node, version in wrong if not hop.hop.is_reached(version)]
             if wrong:
                 nodes = some_of([node for node, _ in wrong])
                 message = f"the steps leave {component} at {wrong[0][1]} on {nodes}, so they do not reach {hop.hop.to}"
@@ -76,7 +76,7 @@ def _final_versions(resolved: ResolvedPlan, hop: ResolvedHop) -> dict[tuple[str,
     versions: dict[tuple[str, str], Version] = {}
     for node in resolved.plan.control_planes:
         running = node.versions.apiserver, node.versions.controller_manager, node.versions.scheduler
-        versions |= {(node.name, name): one for name, one in zip(_CONTROL_PLANE.values(), running, strict=True)}
+        versions |= {(node.name, name): version for name, version in zip(_CONTROL_PLANE.values(), running, strict=True)}
         versions[node.name, "kubelet"] = hop.kubelets[node.name]
     for stage in hop.stages:
         for _, step in stage.steps(Step):
@@ -120,10 +120,10 @@ def hops_are_single_minors(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _control_planes_at_target(plan: Plan) -> bool:
-    found = [node.versions for node in plan.control_planes]
-    return {v for versions in found for v in (versions.apiserver, versions.controller_manager, versions.scheduler)} == {
-        plan.cluster.to
-    }
+    node_versions = [node.versions for node in plan.control_planes]
+    return {
+        v for versions in node_versions for v in (versions.apiserver, versions.controller_manager, versions.scheduler)
+    } == {plan.cluster.to}
 
 
 def control_planes_are_in_reach(resolved: ResolvedPlan) -> Iterator[Problem]:

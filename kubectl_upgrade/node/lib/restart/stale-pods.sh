@@ -24,11 +24,11 @@ _mounted_credentials() {
                 for (i = split(ENVIRON["FILES"], line, "\n"); i; i--) {
                     at = index(line[i], " ")
                     file[i] = substr(line[i], at + 1)
-                    if (substr(line[i], 1, at - 1) in mounted) found[file[i]]
+                    if (substr(line[i], 1, at - 1) in mounted) credentials[file[i]]
                 }
             }
-            sub(/\/\/deleted$/, "", $4) { for (i in file) if (ends_with(file[i], $4) || ends_with($4, file[i])) found[file[i]] }
-            END { for (one in found) print pid, container, one }
+            sub(/\/\/deleted$/, "", $4) { for (i in file) if (ends_with(file[i], $4) || ends_with($4, file[i])) credentials[file[i]] }
+            END { for (path in credentials) print pid, container, path }
         ' "/proc/$pid/mountinfo"
     done 2>/dev/null
 }
