@@ -61,15 +61,15 @@ class Outcome:
 
         self.digest = wave.digest
         self.result = "done" if queued else "already-done"
-        self.summary.append(totals(found.state for found in states.values()))
-        for context, found in states.items():
-            if found.state != "done":
-                reason = found.message.partition("\n")[0]
-                self.summary.append(f"{context}: {found.state}" + (f": {reason}" if reason else ""))
-                if found.health:
-                    self.summary.append(f"{context}: {found.health}")
-            elif _is_noteworthy(found.health):
-                self.summary.append(f"{context}: done. {found.health}")
+        self.summary.append(totals(cluster.state for cluster in states.values()))
+        for context, cluster in states.items():
+            if cluster.state != "done":
+                reason = cluster.message.partition("\n")[0]
+                self.summary.append(f"{context}: {cluster.state}" + (f": {reason}" if reason else ""))
+                if cluster.health:
+                    self.summary.append(f"{context}: {cluster.health}")
+            elif _is_noteworthy(cluster.health):
+                self.summary.append(f"{context}: done. {cluster.health}")
 
     def add_error(self, error: BaseException) -> None:
         """Add the exception that ends the command."""

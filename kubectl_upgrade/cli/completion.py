@@ -79,10 +79,10 @@ def completion(
 
 
 def _plugin_directory() -> Path:
-    found = shutil.which("kubectl-upgrade_cp")
-    if found is None:
+    binary = shutil.which("kubectl-upgrade_cp")
+    if binary is None:
         raise UsageError("kubectl-upgrade_cp is not on PATH", fix="choose a directory on PATH with --to DIR")
-    return Path(found).parent
+    return Path(binary).parent
 
 
 # https://pkg.go.dev/github.com/spf13/cobra#ShellCompDirective
@@ -116,9 +116,9 @@ def complete(words: list[str]) -> list[str]:
     wanted, word = _resolve_incomplete(context, before, word)
     if files := _FILES.get(str(getattr(wanted, "metavar", ""))):
         return files
-    found = wanted.shell_complete(context, word)
-    lines = [f"{item.value}\t{' '.join(item.help.split())}" if item.help else str(item.value) for item in found]
-    unfinished = any(item.value.endswith("=") for item in found)
+    completions = wanted.shell_complete(context, word)
+    lines = [f"{item.value}\t{' '.join(item.help.split())}" if item.help else str(item.value) for item in completions]
+    unfinished = any(item.value.endswith("=") for item in completions)
     return [*lines, f":{_NO_FILES | (_NO_SPACE if unfinished else 0)}"]
 
 
@@ -162,10 +162,10 @@ def runs(ctx: typer.Context) -> list[tuple[str, str]]:
         held = await lock.holder(world.cluster)
         return [(held.run[:8], f"started by {held.who} at {held.since}")] if held and held.run else []
 
-    found = dict(_from_cluster(ctx, ask))
+    descriptions = dict(_from_cluster(ctx, ask))
     for known in asyncio.run(DirectoryState(default_root()).unfinished()):
-        found.setdefault(known.run[:8], "started on this machine")
-    return list(found.items())
+        descriptions.setdefault(known.run[:8], "started on this machine")
+    return list(descriptions.items())
 
 
 def kept_runs() -> list[tuple[str, str]]:

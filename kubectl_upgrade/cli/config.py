@@ -58,8 +58,8 @@ def config(
     settings = Settings(path)
     rows = []
     for key, setting in SETTINGS.items():
-        found = settings.chosen(key)
-        rows.append((key, found.text or "-", found.source, setting.what))
+        chosen = settings.chosen(key)
+        rows.append((key, chosen.text or "-", chosen.source, setting.what))
     if output is not Output.TEXT:
         write_data([dict(zip(("setting", "value", "from", "what"), row, strict=True)) for row in rows], output)
         return

@@ -43,7 +43,7 @@ async def check_open_run(world: World, output: Path | None) -> str:
         if output is not None and plan is not None and _digest(plan) == held.plan:
             raise _refusal(output, held.run, _command_for(held, known))
     else:
-        own = next((one for one in known if one.cluster_uid == uid and _begins(one)), None)
+        own = next((run for run in known if run.cluster_uid == uid and _begins(run)), None)
         advice = _advice_for_own(own.run, _recorded_command(own)) if own else ""
     _refuse_local_plan(output, plan, known)
     return advice
@@ -61,7 +61,7 @@ async def protect_from_repair(world: World, output: Path | None, ca_hash: str, f
     _refuse_local_plan(output, plan, known)
     if plan.cluster.ca_hash != ca_hash:
         return
-    for run in sorted(set(fences) - {one.run for one in known if _begins(one)}):
+    for run in sorted(set(fences) - {known_run.run for known_run in known if _begins(known_run)}):
         if isinstance(plan, RepairPlan):
             if run.endswith(run_suffix(plan)):
                 raise _refusal(output, run, ApplyCommand(take_over=run[:8]))
@@ -150,7 +150,7 @@ def _another_file(output: Path) -> str:
 def _own_run(held: Holder, known: Sequence[KnownRun]) -> KnownRun | None:
     from kubectl_upgrade.engine.run_state.lock import hash_nonce
 
-    return next((one for one in known if one.run == held.run and hash_nonce(one.nonce) == held.nonce_hash), None)
+    return next((run for run in known if run.run == held.run and hash_nonce(run.nonce) == held.nonce_hash), None)
 
 
 def _recorded_command(run: KnownRun) -> ApplyCommand:
@@ -173,7 +173,7 @@ def _advice_for_own(run: str, command: ApplyCommand) -> str:
 
 
 def _advice_for_holder(held: Holder, known: Sequence[KnownRun]) -> str:
-    recorded = any(one.run == held.run and _begins(one) for one in known)
+    recorded = any(run.run == held.run and _begins(run) for run in known)
     command = _command_for(held, known)
     if recorded and _own_run(held, known):
         return _advice_for_own(held.run, command)

@@ -25,7 +25,9 @@ def origin_of(
     """Shows the fields of the dataclass `flags` and the parameters `others`, in the order of their declaration."""
     choices = {*(field.name for field in fields(flags)), *others}
     typed = invocation.meta[TYPED_VALUES]
-    shown = (one for one in invocation.command.params if one.name in choices and typed.get(one.name) is not None)
+    shown = (
+        param for param in invocation.command.params if param.name in choices and typed.get(param.name) is not None
+    )
     words = [word for parameter in shown for word in _words(parameter, typed[parameter.name])]
     source = ""
     if policy is not None:
@@ -41,7 +43,7 @@ def _words(parameter: Any, value: Any) -> Iterator[str]:
         yield flag if value else next(iter(parameter.secondary_opts), f"{flag}=false")
         return
     values = value if isinstance(value, list) else [value]
-    for one in values:
+    for argument in values:
         if flag.startswith("-"):
             yield flag
-        yield one
+        yield argument

@@ -20,11 +20,11 @@ def is_policy(data: bytes) -> bool:
     if POLICY_KIND not in text and any(key in text for key in _OF_PLANS):  # a large plan is not parsed twice
         return False
     try:
-        found = read_yaml(data, anchors=True, own=True).data
+        document = read_yaml(data, anchors=True, own=True).data
     except DocumentError:
         return _KIND.search(text) is not None
-    if not isinstance(found, dict) or found.get("kind") in (KIND, REPAIR_KIND):
+    if not isinstance(document, dict) or document.get("kind") in (KIND, REPAIR_KIND):
         return False
-    if found.get("kind") == POLICY_KIND:
+    if document.get("kind") == POLICY_KIND:
         return True
-    return found.get("apiVersion") == API_VERSION and found.keys().isdisjoint(_OF_PLANS)
+    return document.get("apiVersion") == API_VERSION and document.keys().isdisjoint(_OF_PLANS)

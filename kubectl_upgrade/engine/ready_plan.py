@@ -70,16 +70,16 @@ async def preflight(
 
 async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> ReadyPlan:
     """The cluster alone decides, and an unfinished run is always taken over, even if this machine has its journal."""
-    found = await find_campaign_run(world, plan, campaign)
+    campaign_run = await find_campaign_run(world, plan, campaign)
     try:
-        if found is None:
+        if campaign_run is None:
             return await _check_new_run(world, plan, campaign)
-        if found.redundant:
-            return ReadyPlan(plan=plan, takeover=await find_run(world, plan, found.run), locked=True)
-        return await _check_taken_over_run(world, plan, found.run, campaign)
+        if campaign_run.redundant:
+            return ReadyPlan(plan=plan, takeover=await find_run(world, plan, campaign_run.run), locked=True)
+        return await _check_taken_over_run(world, plan, campaign_run.run, campaign)
     except (PlanError, PreflightError, UsageError) as error:
         # another client may have started or finished the run during these checks
-        if await find_campaign_run(world, plan, campaign) != found:
+        if await find_campaign_run(world, plan, campaign) != campaign_run:
             message = f"another client of campaign {campaign.name} has just started"
             raise LockedError(message, fix="let that client finish the run") from error
         raise
@@ -88,9 +88,9 @@ async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> Ready
 async def _check_new_run(world: World, plan: Plan, campaign: Campaign | None = None) -> ReadyPlan:
     await _require_hooks(world, plan)
     watch = LockWatch(world.clock.now())
-    found = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
-    if found is not None:
-        raise lock.locked_error(found)
+    holder = await retry_api(world.clock, lambda: lock.holder(world.cluster), PREFLIGHT_RETRY_SECONDS)
+    if holder is not None:
+        raise lock.locked_error(holder)
     await _require_able_client(world, plan, campaign)
     return ReadyPlan(plan=plan, examined=await watch.during(world, examine(world, plan)), lock_watch=watch)
 
@@ -109,24 +109,24 @@ async def _require_able_client(world: World, plan: Plan, campaign: Campaign | No
 
 
 async def _check_taken_over_run(world: World, plan: Plan, wanted: str, campaign: Campaign | None) -> ReadyPlan:
-    found = await find_run(world, plan, wanted)
-    if found.holder is None and not found.everywhere:
+    takeover = await find_run(world, plan, wanted)
+    if takeover.holder is None and not takeover.everywhere:
         # its records are gone with its fences: resuming it would repeat every step
         raise PlanError(
-            f"run {found.run[:8]} has already ended: its lock is gone, and only some nodes still have its fence",
-            fix=f"clean up with `kubectl upgrade-cp abort --run {found.run[:8]} PLAN`, then create a new plan",
+            f"run {takeover.run[:8]} has already ended: its lock is gone, and only some nodes still have its fence",
+            fix=f"clean up with `kubectl upgrade-cp abort --run {takeover.run[:8]} PLAN`, then create a new plan",
         )
-    ending = found.holder.ending if found.holder is not None else ""
-    if found.offline or ending:
+    ending = takeover.holder.ending if takeover.holder is not None else ""
+    if takeover.offline or ending:
         return ReadyPlan(
-            plan=plan, takeover=found, offline=found.offline, ending=ending, locked=found.holder is not None
+            plan=plan, takeover=takeover, offline=takeover.offline, ending=ending, locked=takeover.holder is not None
         )
     await _require_hooks(world, plan)
     if campaign is not None and (result := await result_of(world, plan, campaign)) is not None:
         raise await error_for_finished_run(world, plan, result)
     await _require_able_client(world, plan, campaign)
-    examined = await examine(world, plan, run=found.run)
-    return ReadyPlan(plan=plan, takeover=found, examined=examined, locked=found.holder is not None)
+    examined = await examine(world, plan, run=takeover.run)
+    return ReadyPlan(plan=plan, takeover=takeover, examined=examined, locked=takeover.holder is not None)
 
 
 async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: ApplyCommand | None) -> ReadyPlan:

@@ -45,11 +45,11 @@ async def change_object(
     The patch is conditional on the resourceVersion that was read. After a conflict, the object is read again.
     """
     for _ in range(_TRIES):
-        found = await read()
-        patch = decide(found)
+        current = await read()
+        patch = decide(current)
         if patch is None:
             return False
-        preconditions = {key: found["metadata"][key] for key in ("uid", "resourceVersion")}
+        preconditions = {key: current["metadata"][key] for key in ("uid", "resourceVersion")}
         metadata = {**patch.get("metadata", {}), **preconditions}
         try:
             await context.cluster.patch(path, {**patch, "metadata": metadata})
@@ -57,7 +57,7 @@ async def change_object(
             last = error
         else:
             return True
-    kind, name = found.get("kind", "object"), found["metadata"]["name"]
+    kind, name = current.get("kind", "object"), current["metadata"]["name"]
     raise StepError(
         f"patching the {kind} {name} failed {_TRIES} times because another client keeps changing it: {last.message}",
         "run apply again",

@@ -138,8 +138,8 @@ class InstallKubelet(PackageStep):
         If the installed kubelet is not older than this step's version, it was a later hop's kubelet that was reverted.
         In a rollback, the previous kubelet is the newer one.
         """
-        found = host.kubeadm.kubelet if isinstance(host.kubeadm, Kubeadm) else None
-        reverted = found is None or (found > self.version if self.back else found < self.version)
+        installed = host.kubeadm.kubelet if isinstance(host.kubeadm, Kubeadm) else None
+        reverted = installed is None or (installed > self.version if self.back else installed < self.version)
         return reverted and isinstance(host.run, RunRecord) and "kubelet" in host.run.stepped_back
 
     def missing_effect(self, host: HostFacts) -> str | None:
@@ -168,8 +168,8 @@ def _allow_downgrade(step: PackageStep) -> tuple[str, ...]:
 
 def older_binary(host: HostFacts, name: Literal["kubeadm", "kubelet"], version: Version) -> str | None:
     """Report a binary that is older than the version that the step installed. A newer one is from a later hop."""
-    found = getattr(host.kubeadm, name) if isinstance(host.kubeadm, Kubeadm) else None
-    return f"{name} is {found}, not {version}" if found is not None and found < version else None
+    installed = getattr(host.kubeadm, name) if isinstance(host.kubeadm, Kubeadm) else None
+    return f"{name} is {installed}, not {version}" if installed is not None and installed < version else None
 
 
 _UNDO = "not needed: the step works on a copy, which it deletes afterwards"

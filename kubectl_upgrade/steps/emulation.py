@@ -72,8 +72,8 @@ class EndEmulation(Step):
         yield api("patch", "configmaps", "kube-system/kubeadm-config", "ends the emulation")
 
     async def done(self, context: StepContext) -> bool:
-        found = await read_configuration(context)
-        return found.emulation.short_run_id != context.short_run_id and not found.emulated
+        config = await read_configuration(context)
+        return config.emulation.short_run_id != context.short_run_id and not config.emulated
 
     async def run(self, context: StepContext) -> None:
         await finish_emulation(context)
@@ -151,10 +151,10 @@ async def begin_emulation(context: StepContext, line: str) -> None:
     """
 
     def put(config_map: Json) -> Json | None:
-        found = kubeadm_config(config_map)
-        if is_emulating(found, context, line):
+        config = kubeadm_config(config_map)
+        if is_emulating(config, context, line):
             return None
-        ours = found.emulation
+        ours = config.emulation
         if ours.short_run_id not in {"", context.short_run_id}:
             raise StepError(
                 f"setting {EMULATED_VERSION} in kubeadm-config: run {ours.short_run_id} has set it to {ours.line}",
@@ -202,9 +202,9 @@ async def read_configuration(context: StepContext) -> KubeadmConfig:
     return kubeadm_config(await context.cluster.get(PATH))
 
 
-def is_emulating(found: KubeadmConfig, context: StepContext, line: str) -> bool:
+def is_emulating(config: KubeadmConfig, context: StepContext, line: str) -> bool:
     """Whether this run has configured all three components to emulate the minor version `line`."""
-    return found.emulation.short_run_id == context.short_run_id and found.emulated == dict.fromkeys(
+    return config.emulation.short_run_id == context.short_run_id and config.emulated == dict.fromkeys(
         CONTROL_PLANE_COMPONENTS, line
     )
 

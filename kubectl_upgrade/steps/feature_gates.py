@@ -42,10 +42,10 @@ async def drop_gates(context: StepContext, gates: Sequence[str]) -> None:
 
 
 def _by_component(gates: Sequence[str]) -> dict[str, dict[str, bool]]:
-    found: dict[str, dict[str, bool]] = {}
+    settings: dict[str, dict[str, bool]] = {}
     for component, _, setting in (gate.partition("/") for gate in gates):
-        found.setdefault(component, {}).update([gate_setting(setting)])
-    return found
+        settings.setdefault(component, {}).update([gate_setting(setting)])
+    return settings
 
 
 def _current(config_map: Json, component: str) -> dict[str, bool]:
@@ -56,27 +56,27 @@ def _current(config_map: Json, component: str) -> dict[str, bool]:
         given = (proxy_gates((config_map.get("data") or {}).get("config.conf", "")),)
     else:
         given = kubeadm_config(config_map).given
-    found: dict[str, bool] = {}
-    for one in given:
-        if isinstance(one, Unknown):
-            raise _error(component, one.reason, "correct it")
-        if one.component == component:
-            found |= {gate: gate not in one.off for gate in one.gates}
-    return found
+    settings: dict[str, bool] = {}
+    for flags in given:
+        if isinstance(flags, Unknown):
+            raise _error(component, flags.reason, "correct it")
+        if flags.component == component:
+            settings |= {gate: gate not in flags.off for gate in flags.gates}
+    return settings
 
 
 def _patch(component: str, wanted: dict[str, bool], config_map: Json) -> Json | None:
-    found = {gate: value for gate, value in _current(config_map, component).items() if gate in wanted}
-    if not found:
+    to_remove = {gate: value for gate, value in _current(config_map, component).items() if gate in wanted}
+    if not to_remove:
         return None
-    if changed := ", ".join(gate for gate in found if found[gate] is not wanted[gate]):
+    if changed := ", ".join(gate for gate in to_remove if to_remove[gate] is not wanted[gate]):
         problem = f"the value of {changed} has changed since the plan was made, and the new version has no such gate"
         raise _error(component, problem, f"remove {changed} if you no longer need that value")
     key = _KEYS[config_map_of(component)]
     try:
-        return {"data": {key: without_feature_gates(config_map["data"][key], component, found)}}
+        return {"data": {key: without_feature_gates(config_map["data"][key], component, to_remove)}}
     except ValueError as error:
-        raise _error(component, str(error), f"remove {', '.join(found)} yourself") from error
+        raise _error(component, str(error), f"remove {', '.join(to_remove)} yourself") from error
 
 
 def _error(component: str, problem: str, fix: str) -> StepError:

@@ -71,7 +71,7 @@ class ReplaceFlags(Step):
 
     def _still_set(self, config_map: Json) -> set[str]:
         given = kubeadm_config(config_map).given
-        return {f"{one.component}/{flag}" for one in given for flag in one.flags}.intersection(self.flags)
+        return {f"{source.component}/{flag}" for source in given for flag in source.flags}.intersection(self.flags)
 
     def _patch(self, config_map: Json) -> Json | None:
         wanted = self._still_set(config_map)

@@ -195,7 +195,7 @@ def older_manifest(host: HostFacts, version: Version) -> str | None:
         return None
     for component in CONTROL_PLANE_COMPONENTS:
         image = host.manifests.images.get(component, "")
-        found = image_version(image)
-        if found is not None and found < version:
+        current = image_version(image)
+        if current is not None and current < version:
             return f"the manifest of {component} has the image {image}, not {version}"
     return None

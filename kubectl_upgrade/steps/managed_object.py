@@ -91,15 +91,15 @@ async def set_version(context: StepContext, version: Version, details: str = "")
 
 async def _read(context: StepContext) -> Json:
     entry = entry_of(context)
-    found = await context.cluster.get(path(entry))
-    uid = found["metadata"]["uid"]
+    raw = await context.cluster.get(path(entry))
+    uid = raw["metadata"]["uid"]
     if uid != entry.uid:
         raise StepError(
             f"{kind_and_name(entry)} was replaced since the plan was made (uid {entry.uid}, now {uid})",
             fix="create a new plan",
             resumable=False,
         )
-    return found
+    return raw
 
 
 def is_ours(raw: Json, short_run_id: str) -> bool:

@@ -52,10 +52,10 @@ async def _groups(context: StepContext, raw: Json) -> list[Group]:
     if isinstance(entry, MachineDeployment):
         return await read_deployments(cluster, entry.api, [raw], nodes)
     members = []
-    for one in context.machine_deployments:
-        if one.topology and (one.namespace, one.owner) == (entry.namespace, f"Cluster/{entry.name}"):
+    for planned in context.machine_deployments:
+        if planned.topology and (planned.namespace, planned.owner) == (entry.namespace, f"Cluster/{entry.name}"):
             with suppress(NotFoundError):
-                members.append(await cluster.get(managed_object.path(one)))
+                members.append(await cluster.get(managed_object.path(planned)))
     pools = await read_pools(cluster, cluster_object(entry.api, raw), nodes)
     return [*await read_deployments(cluster, entry.api, members, nodes), *pools]
 
@@ -141,20 +141,20 @@ class RolloutWait:
     async def _warn(self, left: Sequence[Group], now: float) -> None:
         """Print each problem once, as soon as it has lasted longer than is normal."""
         self.next_warnings = now + _WARNINGS_EVERY_SECONDS
-        found = {}
+        warnings = {}
         for group in left:
             if group.version == self.version:
-                for one in await read_troubles(self.context.cluster, group):
-                    if one.warn_after is not None:
-                        found[one.subject, one.topic] = str(one), one.warn_after
-        self.first_seen = {key: self.first_seen.get(key, now) for key in found}
-        due = [key for key, (_, after) in found.items() if round(now - self.first_seen[key]) >= after]
+                for trouble in await read_troubles(self.context.cluster, group):
+                    if trouble.warn_after is not None:
+                        warnings[trouble.subject, trouble.topic] = str(trouble), trouble.warn_after
+        self.first_seen = {key: self.first_seen.get(key, now) for key in warnings}
+        due = [key for key, (_, after) in warnings.items() if round(now - self.first_seen[key]) >= after]
         for key in [key for key in due if key not in self.warned][:_WARNINGS_AT_ONCE]:
             self.warned.add(key)
-            self.context.notify(f"warning: {found[key][0]}")
+            self.context.notify(f"warning: {warnings[key][0]}")
 
     async def _why(self, raw: Json, left: Sequence[Group]) -> str:
-        lines = [await rollout_trouble(self.context.cluster, one) for one in left if one.version == self.version]
+        lines = [await rollout_trouble(self.context.cluster, group) for group in left if group.version == self.version]
         if len(lines) < len(left):
             lines.append(f"  {self._name}: {_topology_trouble(raw)}")
         return "\n".join(lines)
@@ -171,10 +171,10 @@ class RolloutWait:
 def _topology_trouble(raw: Json) -> str:
     """Explain why a Cluster's controllers have not yet passed its version on."""
     messages = [
-        f"{one['type']} {one['status']} ({one.get('reason', '')}): "
-        + " ".join(redacted(one.get("message", "")).split())
-        for one in (raw.get("status") or {}).get("conditions") or ()
-        if one["type"] == "TopologyReconciled" and one["status"] != "True"
+        f"{condition['type']} {condition['status']} ({condition.get('reason', '')}): "
+        + " ".join(redacted(condition.get("message", "")).split())
+        for condition in (raw.get("status") or {}).get("conditions") or ()
+        if condition["type"] == "TopologyReconciled" and condition["status"] != "True"
     ]
     return "; ".join(messages) or "its controllers report no problem"
 

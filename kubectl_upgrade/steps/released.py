@@ -118,8 +118,8 @@ class MoveEtcd(Step):
         if not isinstance(host.manifests, ManifestFiles):
             return None
         image = host.manifests.images.get("etcd", "")
-        found, wanted = etcd_version(image.rpartition(":")[2]), etcd_version(self.tag)
-        older = found is not None and wanted is not None and found < wanted
+        current, wanted = etcd_version(image.rpartition(":")[2]), etcd_version(self.tag)
+        older = current is not None and wanted is not None and current < wanted
         return f"the manifest of etcd has the image {image}, not {self.tag}" if older else None
 
 
@@ -223,8 +223,8 @@ async def forget_pin(context: StepContext) -> None:
 
 
 def _pin(config_map: Json) -> Pin:
-    found = kubeadm_config(config_map)
-    return Pin(tag=found.etcd_image_tag, annotation=found.etcd_pin)
+    config = kubeadm_config(config_map)
+    return Pin(tag=config.etcd_image_tag, annotation=config.etcd_pin)
 
 
 def _patch(config_map: Json, tag: str, written: str | None) -> Json:

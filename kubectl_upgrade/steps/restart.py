@@ -29,5 +29,5 @@ def manifest_arguments(target: NodeTarget) -> tuple[str, ...]:
     new = target.new_manifests if isinstance(target, ControlPlane) else None
     if new is None:
         return ()
-    found = {field.name.replace("_", "-"): getattr(new, field.name) for field in fields(new)}
-    return tuple(f"{component}={wanted}" for component, wanted in found.items() if wanted)
+    checksums = {field.name.replace("_", "-"): getattr(new, field.name) for field in fields(new)}
+    return tuple(f"{component}={wanted}" for component, wanted in checksums.items() if wanted)

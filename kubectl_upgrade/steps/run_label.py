@@ -58,9 +58,9 @@ class UnmarkNode(Step):
 def _marks(node: Json, short_run_id: str) -> dict[str, list[str]]:
     """Return this run's marks on the Node: its label, and the annotation that a take-over sets."""
     metadata = node["metadata"]
-    found: dict[str, list[str]] = {}
+    marks: dict[str, list[str]] = {}
     if (metadata.get("labels") or {}).get(RUN_LABEL) == short_run_id:
-        found["labels"] = [RUN_LABEL]
+        marks["labels"] = [RUN_LABEL]
     if (metadata.get("annotations") or {}).get(EPOCH_ANNOTATION, "").startswith(f"{short_run_id}-"):
-        found["annotations"] = [EPOCH_ANNOTATION]
-    return found
+        marks["annotations"] = [EPOCH_ANNOTATION]
+    return marks

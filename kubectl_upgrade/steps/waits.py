@@ -170,8 +170,8 @@ class WaitEtcd(Step):
         """
         machines = [machine(node) for node in context.control_planes]
         own, others = await asyncio.gather(
-            probe_hosts(context.nodes, [one for one in machines if one.name == apiserver_ready_on], ("etcd",)),
-            probe_hosts(context.nodes, [one for one in machines if one.name != apiserver_ready_on], self.READS),
+            probe_hosts(context.nodes, [host for host in machines if host.name == apiserver_ready_on], ("etcd",)),
+            probe_hosts(context.nodes, [host for host in machines if host.name != apiserver_ready_on], self.READS),
         )
         return etcd_problem(own | others, self.members) or apiserver_problem(others)
 
@@ -361,7 +361,9 @@ def why_ready_is_stale(node: Json, host: Maybe[HostFacts]) -> str | None:
     if system.kubelet_seconds is None:
         return "the Node is still Ready, but its kubelet is not running: see `journalctl -u kubelet` there"
     started = system.clock - system.kubelet_seconds - _ROUNDING_SECONDS
-    posted = (one.get("lastHeartbeatTime") for one in node["status"]["conditions"] if one["type"] == "Ready")
+    posted = (
+        condition.get("lastHeartbeatTime") for condition in node["status"]["conditions"] if condition["type"] == "Ready"
+    )
     if any(time and datetime.fromisoformat(time).timestamp() < started for time in posted):
         return f"the kubelet has not posted the Node's status since it started {system.kubelet_seconds} s ago"
     return None

@@ -68,8 +68,8 @@ class NodeBackup:
     def sums(self) -> dict[str, str]:
         """Read the checksums that were just copied: name -> sha256. StepError if they are not those of a backup."""
         text = self.new(BACKUP_SUMS).read_text(errors="replace")
-        found = re.findall(r"^([0-9a-f]{64}) [ *](\S+)$", text, re.MULTILINE)
-        sums = {name: value for value, name in found}
+        matches = re.findall(r"^([0-9a-f]{64}) [ *](\S+)$", text, re.MULTILINE)
+        sums = {name: value for value, name in matches}
         if not set(_ALWAYS_THERE) <= sums.keys() <= set(BACKUP_PARTS):
             raise StepError(
                 f"{self.new(BACKUP_SUMS)}  lists {', '.join(sums) or 'no file'}; a backup has "

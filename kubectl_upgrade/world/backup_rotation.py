@@ -50,12 +50,12 @@ def rotated_copy(new: NodeBackup, cluster_uid: str, keep: int, notify: Callable[
 
 def _copies(new: NodeBackup, cluster_uid: str) -> list[tuple[float, NodeBackup]]:
     """The on-demand copies of the same node and cluster, with the time of their last write, the newest first."""
-    found = []
+    copies = []
     for directory in new.folder.parents[1].iterdir():
         with suppress(OSError):  # not ours, or another command has just deleted it
             if not directory.is_symlink() and (directory / _MARK).read_bytes() == cluster_uid.encode():
-                found.append((_written(directory / new.folder.name), NodeBackup(directory / new.folder.name)))
-    return sorted(found, key=lambda pair: pair[0], reverse=True)
+                copies.append((_written(directory / new.folder.name), NodeBackup(directory / new.folder.name)))
+    return sorted(copies, key=lambda pair: pair[0], reverse=True)
 
 
 def _written(directory: Path) -> float:

@@ -77,11 +77,11 @@ class Credentials:
             # like kubectl: send a secret only to a server that proves its identity
             return Credential(renewal=_HTTPS)
         try:
-            found = self._static()
+            credential = self._static()
         except (OSError, ValueError) as error:
             raise self._error(str(error), _KUBECONFIG) from error
-        if found != Credential():
-            return found
+        if credential != Credential():
+            return credential
         if self._plugin is None:
             if any(Path(path).exists() for path in self.kubeconfig.sources.split(os.pathsep)):
                 raise self._error("the user has neither a token nor a certificate", _KUBECONFIG)

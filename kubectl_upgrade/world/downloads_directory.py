@@ -42,13 +42,13 @@ class DownloadsDirectory(Downloads):
                 "anything as root",
                 fix="log in as a user with full sudo and --ssh-bundle uploaded, or use a mirror",
             )
-        found = self._verified = self._verified or await self._read()
-        if pinned not in {"", found.digest}:
+        verified = self._verified = self._verified or await self._read()
+        if pinned not in {"", verified.digest}:
             raise PlanError(
-                f"the plan needs the downloads with the digest {pinned}, but {self._directory} has {found.digest}",
+                f"the plan needs the downloads with the digest {pinned}, but {self._directory} has {verified.digest}",
                 fix="pass the directory with which the plan was created, or create a new plan",
             )
-        return found
+        return verified
 
     def path(self, file: DownloadedFile) -> Path:
         return self._directory / file.path

@@ -185,7 +185,9 @@ def require_allowed(command: str, program: str, kuberc: str = "") -> None:
             raise ValueError(f'plugin "{command}" not allowed: kuberc sets credentialPluginPolicy to "DenyAll"')
         case "Allowlist" if listed:
             # kubectl v1.35 calls this key name, later releases call it command
-            names = [str(one.get("command") or one.get("name") or "") for one in listed if isinstance(one, dict)]
+            names = [
+                str(plugin.get("command") or plugin.get("name") or "") for plugin in listed if isinstance(plugin, dict)
+            ]
         case _:
             raise ValueError(f"kuberc: credentialPluginPolicy {policy!r} does not fit its credentialPluginAllowlist")
     if {command, program}.isdisjoint(names) and program not in map(shutil.which, filter(None, names)):
@@ -204,5 +206,7 @@ def _preferences(kuberc: str) -> dict[str, Any]:
         documents = list(load_limited(read_limited(path), yaml.CSafeLoader))
     except (OSError, yaml.YAMLError) as error:
         raise ValueError(f"kuberc {path}: {' '.join(str(error).split())}") from error
-    found = (document for document in documents if isinstance(document, dict) and document.get("kind") == "Preference")
-    return next(found, {})
+    preferences = (
+        document for document in documents if isinstance(document, dict) and document.get("kind") == "Preference"
+    )
+    return next(preferences, {})

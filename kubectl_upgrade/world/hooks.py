@@ -52,7 +52,7 @@ class HooksDirectory(Hooks):
         path = self.path / name
         try:
             with open(path, "rb", opener=_open) as file:
-                found = os.fstat(file.fileno())
+                metadata = os.fstat(file.fileno())
                 sha256 = f"sha256:{hashlib.file_digest(file, 'sha256').hexdigest()}"
         except FileNotFoundError:
             return None
@@ -62,12 +62,12 @@ class HooksDirectory(Hooks):
             if error.errno == errno.EISDIR:
                 raise _refused(path, "is not a regular file", "replace it with an executable file") from error
             raise _refused(path, f"cannot be read: {error.strerror}", "fix that, or remove it") from error
-        for checked, about in ((path, found), (self.path, self.path.stat())):
+        for checked, about in ((path, metadata), (self.path, self.path.stat())):
             if not is_ours(about):
                 raise _refused(checked, "is owned by another user or writable by others", f"chmod go-w {checked}")
         if not os.access(path, os.X_OK):
             raise _refused(path, "is not executable", f"chmod +x {path}, or rename it if it should not run")
-        return HookFile(path, found.st_size, sha256)
+        return HookFile(path, metadata.st_size, sha256)
 
     def misnamed(self, names: Sequence[str]) -> Iterator[tuple[Path, str]]:
         """Each file that looks meant for a hook that does not exist, with the name of that hook."""
@@ -86,26 +86,26 @@ class HooksDirectory(Hooks):
         planned = f"the plan runs the hook {name} ({file})"
         instead = "restore the reviewed file, or pass its directory with --hooks; or review this file and plan again"
         try:
-            found = self.find(name)
+            hook = self.find(name)
         except UsageError as error:
             raise PlanError(f"{planned}, but {error.message}", error.fix) from error
-        if found is None:
+        if hook is None:
             raise PlanError(f"{planned}, but {self.path} has no such file", instead)
-        if found.sha256 != file:
-            raise PlanError(f"{planned}, but {found.path} has different content ({found.sha256})", instead)
-        return found
+        if hook.sha256 != file:
+            raise PlanError(f"{planned}, but {hook.path} has different content ({hook.sha256})", instead)
+        return hook
 
     async def found(self, names: Sequence[str]) -> Mapping[str, str]:
         hooks = [(name, await asyncio.to_thread(self.find, name)) for name in names]
-        found = {name: hook.sha256 for name, hook in hooks if hook is not None}
+        checksums = {name: hook.sha256 for name, hook in hooks if hook is not None}
         after_apply = await asyncio.to_thread(self.find, AFTER_APPLY)
-        if self._chosen and not found and after_apply is None:
+        if self._chosen and not checksums and after_apply is None:
             raise UsageError(
                 f"the hooks directory {self.path} contains no hooks",
                 f"a hook is an executable file named {', '.join((*names, AFTER_APPLY))}; "
                 "use --no-hooks to plan without hooks",
             )
-        return found
+        return checksums
 
     async def require(self, name: str, file: str) -> None:
         await asyncio.to_thread(self.required, name, file)

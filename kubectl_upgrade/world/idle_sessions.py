@@ -19,13 +19,13 @@ class IdleSessions:
         """Remove and return a session with this key that still seems connected; None without one."""
         while True:
             with self._lock:
-                found = next((kept for kept in reversed(self._sessions) if kept[0] == key), None)
-                if found is None:
+                match = next((kept for kept in reversed(self._sessions) if kept[0] == key), None)
+                if match is None:
                     return None
-                self._sessions.remove(found)
-            if found[1].is_silent():
-                return found[1]
-            found[1].close()
+                self._sessions.remove(match)
+            if match[1].is_silent():
+                return match[1]
+            match[1].close()
 
     def keep(self, key: Hashable, session: Session) -> None:
         with self._lock:

@@ -149,8 +149,8 @@ def for_kubectl(options: KubernetesOptions) -> tuple[Entry, list[Path]]:
     head = {"apiVersion": "v1", "kind": "Config"}
     if options == by_context:
         return {**head, "current-context": options.context or _merge(paths).current}, paths
-    name, found = "upgrade-cp", read(options)
-    entries = {"contexts": {"cluster": name, "user": name}, "clusters": found.server, "users": found.user}
+    name, kubeconfig = "upgrade-cp", read(options)
+    entries = {"contexts": {"cluster": name, "user": name}, "clusters": kubeconfig.server, "users": kubeconfig.user}
     named = {kind: [{"name": name, KINDS[kind]: entry}] for kind, entry in entries.items()}
     return {**head, "current-context": name, **named}, paths
 
@@ -204,14 +204,14 @@ def _merge_files(paths: list[Path]) -> _Merged:
     entries: dict[str, dict[str, Entry]] = {kind: {} for kind in KINDS}
     for path in paths:
         try:
-            found = read_file(path)
+            file = read_file(path)
         except FileNotFoundError:
             continue
         except (OSError, ValueError) as error:
             raise kubeconfig_error(str(path), getattr(error, "strerror", None) or str(error)) from error
-        current = current or found.current
+        current = current or file.current
         for kind in KINDS:
-            entries[kind] = found.entries[kind] | entries[kind]  # the first file with a name wins
+            entries[kind] = file.entries[kind] | entries[kind]  # the first file with a name wins
     return _Merged(os.pathsep.join(map(str, paths)), current, entries)
 
 

@@ -61,13 +61,13 @@ def read_file(path: Path) -> KubeconfigFile:
 
 
 def _named(listed: object, key: str, directory: Path) -> dict[str, Entry]:
-    found: dict[str, Entry] = {}
+    entries: dict[str, Entry] = {}
     for item in _mappings(f"{key}s", listed):
         name = _text(f"the name of a {key}", item.get("name"))
-        if name in found:
+        if name in entries:
             raise ValueError(f'duplicate name "{name}" in list of {key}s')
-        found[name] = _entry(f'{key} "{name}"', item.get(key) or {}, directory)
-    return found
+        entries[name] = _entry(f'{key} "{name}"', item.get(key) or {}, directory)
+    return entries
 
 
 def _entry(where: str, given: object, directory: Path) -> Entry:

@@ -17,7 +17,7 @@ _KUBELET_MOUNT = re.compile(
 def own_pod_uid(mountinfo: Path = Path("/proc/self/mountinfo")) -> str:
     """The uid of this process's pod; empty outside of a pod."""
     try:
-        found = _KUBELET_MOUNT.search(mountinfo.read_text(errors="replace"))
+        match = _KUBELET_MOUNT.search(mountinfo.read_text(errors="replace"))
     except OSError:
         return ""  # not Linux
-    return found[1] if found else ""
+    return match[1] if match else ""

@@ -7,6 +7,6 @@ import os
 _OTHERS_WRITE = 0o022
 
 
-def is_ours(found: os.stat_result) -> bool:
+def is_ours(metadata: os.stat_result) -> bool:
     """Whether it is owned by this user or root, and not writable by anyone else."""
-    return found.st_uid in {os.geteuid(), 0} and not found.st_mode & _OTHERS_WRITE
+    return metadata.st_uid in {os.geteuid(), 0} and not metadata.st_mode & _OTHERS_WRITE

@@ -154,10 +154,10 @@ def _included(config: Path) -> str:
     pattern.
     """
     try:
-        found, text = config.stat(), os.fsdecode(read_limited(config))
+        metadata, text = config.stat(), os.fsdecode(read_limited(config))
     except OSError as error:
         raise AccessError(f"reading the ssh configuration {config}: {error.strerror}", "choose another file") from error
     plain = not set(str(config)) & set("*?[]\\\"'#%$ ")
-    if plain and found.st_uid in {0, os.getuid()} and not found.st_mode & _OTHERS_MAY_WRITE:
+    if plain and metadata.st_uid in {0, os.getuid()} and not metadata.st_mode & _OTHERS_MAY_WRITE:
         return f"Include {config}\n"
     return text

@@ -86,8 +86,8 @@ _SUDO_PID = re.compile(rf"{SUDO_PID} ([1-9][0-9]{{0,8}})\n")
 
 
 def _sudo_pid(stderr: str) -> int:
-    found = _SUDO_PID.search(stderr)
-    return int(found[1]) if found else 0
+    match = _SUDO_PID.search(stderr)
+    return int(match[1]) if match else 0
 
 
 class Session:

@@ -74,7 +74,9 @@ class DirectoryState(State):
 
     async def remember_nodes(self, ca_hash: str, nodes: KnownNodes) -> None:
         roles = {"controlPlanes": nodes.control_planes, "workers": nodes.workers}
-        text = json.dumps({role: {one.name: one.address for one in machines} for role, machines in roles.items()})
+        text = json.dumps(
+            {role: {machine.name: machine.address for machine in machines} for role, machines in roles.items()}
+        )
         with suppress(OSError, UsageError):
             private_directory(self._root)
             await asyncio.to_thread(_write, self._nodes_file(ca_hash), text)
@@ -85,7 +87,7 @@ class DirectoryState(State):
         with suppress(OSError, ValueError, KeyError, TypeError, AttributeError):
             _require_own_directory(self._root)
             saved = json.loads(file.read_text())
-            roles = (tuple(Machine(*one) for one in saved[role].items()) for role in ("controlPlanes", "workers"))
+            roles = (tuple(Machine(*pair) for pair in saved[role].items()) for role in ("controlPlanes", "workers"))
             return KnownNodes(*roles), datetime.fromtimestamp(file.stat().st_mtime, UTC)
         return None
 

@@ -80,7 +80,7 @@ def stored_runs(root: Path) -> list[StoredRun]:
     unfinished = _unfinished(root)
     try:
         journals = sorted(root.glob("*/*/journal.jsonl"))
-        found = [
+        runs = [
             StoredRun(
                 cluster_uid=journal.parent.parent.name,
                 run=journal.parent.name,
@@ -92,7 +92,7 @@ def stored_runs(root: Path) -> list[StoredRun]:
         ]
     except OSError as error:
         raise StepError(f"reading {root}: {error.strerror}", fix="correct its permissions") from error
-    return sorted(found, key=lambda run: run.last, reverse=True)
+    return sorted(runs, key=lambda run: run.last, reverse=True)
 
 
 def _unfinished(root: Path) -> frozenset[str]:
@@ -101,11 +101,11 @@ def _unfinished(root: Path) -> frozenset[str]:
 
 def chosen_run(runs: Sequence[StoredRun], wanted: str) -> StoredRun:
     """The run whose id begins with `wanted`, or the newest; UsageError for no match or several."""
-    found = [run for run in runs if run.run.startswith(wanted)] if wanted else list(runs[:1])
-    if len(found) == 1:
-        return found[0]
-    if found:
-        raise UsageError(f"{len(found)} runs have an id that starts with {wanted}", fix="pass more of the id")
+    matches = [run for run in runs if run.run.startswith(wanted)] if wanted else list(runs[:1])
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
+        raise UsageError(f"{len(matches)} runs have an id that starts with {wanted}", fix="pass more of the id")
     if not runs:
         raise UsageError(
             "this machine's state directory has no runs yet",

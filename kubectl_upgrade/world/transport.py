@@ -87,10 +87,10 @@ def ca_certificates(kubeconfig: Kubeconfig) -> list[str]:
     if not encoded and not path:
         return []
     data = b64decode(encoded) if encoded else read_limited(Path(str(path)))
-    found = _CERTIFICATE.findall(data.decode(encoding_of(data), errors="replace"))
-    if not found:  # an empty list would mean the system's CAs
+    certificates = _CERTIFICATE.findall(data.decode(encoding_of(data), errors="replace"))
+    if not certificates:  # an empty list would mean the system's CAs
         raise ValueError("certificate-authority contains no certificate")
-    return found
+    return certificates
 
 
 def server_and_proxy(kubeconfig: Kubeconfig) -> str:

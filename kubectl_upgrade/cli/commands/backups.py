@@ -148,63 +148,65 @@ async def prune(
     from kubectl_upgrade.operations.stored_backups import delete_backups, find_backups
 
     await require_no_run(world)
-    found, now = await find_backups(world), world.clock.now()
-    pruning = choose_pruning(found, names, older, now)
-    if not names and found.repair_copies:
+    inventory, now = await find_backups(world), world.clock.now()
+    pruning = choose_pruning(inventory, names, older, now)
+    if not names and inventory.repair_copies:
         notify("keeping what repairs have replaced; to delete that, pass the names that `backups` lists")
     if pruning.spared:
         spared = several(len(pruning.spared), "on-demand backup")
         notify(f"keeping {spared}; to delete those, pass names or --older-than")
     if doomed := pruning.names:
-        _show_chosen(found, pruning.backups, pruning.repair_copies, now)
+        _show_chosen(inventory, pruning.backups, pruning.repair_copies, now)
         if await answer(f"Type `yes` to permanently delete {several(len(doomed), 'backup')}: ") != "yes":
             raise StoppedError("not confirmed; nothing was deleted", resumable=False)
-        await delete_backups(world, found, doomed, stop, notify)
+        await delete_backups(world, inventory, doomed, stop, notify)
     else:
         notify("there is nothing to delete")
-    if found.unknown:
-        reasons = "".join(f"\n  {name}: {why}" for name, why in found.unknown.items())
+    if inventory.unknown:
+        reasons = "".join(f"\n  {name}: {why}" for name, why in inventory.unknown.items())
         raise AccessError(
-            f"could not list the backups on {several(len(found.unknown), 'control plane')}, so they were not "
+            f"could not list the backups on {several(len(inventory.unknown), 'control plane')}, so they were not "
             f"deleted:{reasons}",
             fix="run the command again when these nodes are reachable",
         )
 
 
 def _show_chosen(
-    found: FoundBackups, chosen: Sequence[StoredBackup], copies: Sequence[tuple[str, RepairCopy]], now: datetime
+    inventory: FoundBackups, chosen: Sequence[StoredBackup], copies: Sequence[tuple[str, RepairCopy]], now: datetime
 ) -> None:
     from kubectl_upgrade.operations.prune_backups import describe_losses
 
     if chosen:
         write_table([_COLUMNS, *(_row(backup, now) for backup in chosen)])
-        for line in describe_losses(found, chosen):
+        for line in describe_losses(inventory, chosen):
             notify(line)
     _print_copies(copies, now)
     if any(copy.name.startswith("repair-etcd-") for _, copy in copies):
         notify("Objects that only etcd's old data contains cannot be recovered afterwards.")
 
 
-def _print(found: FoundBackups, output: Output, now: datetime) -> None:
+def _print(inventory: FoundBackups, output: Output, now: datetime) -> None:
     if output is not Output.TEXT:
-        write_data(_data(found), output)
+        write_data(_data(inventory), output)
         return
-    rows = [_row(backup, now) for backup in found.backups]
-    rows += [("unknown", "unknown", "unknown", name, "", "") for name in found.unknown]
+    rows = [_row(backup, now) for backup in inventory.backups]
+    rows += [("unknown", "unknown", "unknown", name, "", "") for name in inventory.unknown]
     if rows:
         write_table([_COLUMNS, *rows])
     else:
         notify("no control plane has a backup")
-    _print_copies(found.repair_copies, now)
-    if found.repair_copies:
+    _print_copies(inventory.repair_copies, now)
+    if inventory.repair_copies:
         notify("These contain Secrets or keys. To delete one, run: kubectl upgrade-cp backups prune NAME")
-    for name, why in found.unknown.items():
+    for name, why in inventory.unknown.items():
         notify(f"{name}: cannot list its backups: {why}")
 
 
 def _print_copies(copies: Sequence[tuple[str, RepairCopy]], now: datetime) -> None:
     if copies:
-        write_table([_COPY_COLUMNS, *((one.name, node, *_age_and_size(one, now), one.path) for node, one in copies)])
+        write_table(
+            [_COPY_COLUMNS, *((copy.name, node, *_age_and_size(copy, now), copy.path) for node, copy in copies)]
+        )
 
 
 def _age_and_size(saved: StoredBackup | RepairCopy, now: datetime) -> tuple[str, str]:
@@ -235,7 +237,7 @@ def _versions(from_: Version, to: Version) -> Json:
     return {"from": str(from_), "to": str(to)}
 
 
-def _data(found: FoundBackups) -> Json:
+def _data(inventory: FoundBackups) -> Json:
     """The backups as data, for JSON and YAML output."""
     return {
         "backups": [
@@ -247,11 +249,11 @@ def _data(found: FoundBackups) -> Json:
                 "rollback": _versions(*backup.rollback) if backup.rollback else None,
                 "nodes": [{"name": name, **_made_and_bytes(part)} for name, part in backup.parts.items()],
             }
-            for backup in found.backups
+            for backup in inventory.backups
         ],
         "repairCopies": [
             {"name": copy.name, "node": node, "path": copy.path, **_made_and_bytes(copy)}
-            for node, copy in found.repair_copies
+            for node, copy in inventory.repair_copies
         ],
-        "unknown": [{"node": name, "reason": why} for name, why in found.unknown.items()],
+        "unknown": [{"node": name, "reason": why} for name, why in inventory.unknown.items()],
     }

@@ -103,7 +103,7 @@ def check(
         )
     if checked.intermediate_error is not None:
         raise checked.intermediate_error
-    unsure = {one.check for one in checked.check_results if one.result == "unknown"}
+    unsure = {result.check for result in checked.check_results if result.result == "unknown"}
     if unsure:
         raise AccessError(
             f"no blockers were found for {subject}, but {several(len(unsure), 'check')} could not be completed",

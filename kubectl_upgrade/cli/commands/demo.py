@@ -61,15 +61,15 @@ class Demo:
         self._set_max_unavailable(0)
         notify(f"\n# 1. The checks find a problem before anything is changed.\n{_PLAN}")
         checked = await check_upgrade(simulated_world(self.model), RequestedVersion.parse(TO))
-        print_check_results([one for one in checked.check_results if one.result in {"pass", "blocker"}])
+        print_check_results([result for result in checked.check_results if result.result in {"pass", "blocker"}])
         await self._wait("the fix", BLOCKER_SECONDS)
 
         notify("\n# 2. Fix it, plan again, and review the plan.")
         patch = self._set_max_unavailable(1)
         notify(f"$ kubectl -n {_PDB.namespace} patch pdb {_PDB.name} -p '{patch}'\n{_PLAN}")
         checked = await check_upgrade(simulated_world(self.model), RequestedVersion.parse(TO))
-        print_check_results([one for one in checked.check_results if one.result in {"pass", "blocker"}])
-        self.findings = [one for one in checked.check_results if one.finding is not None]
+        print_check_results([result for result in checked.check_results if result.result in {"pass", "blocker"}])
+        self.findings = [result for result in checked.check_results if result.finding is not None]
         plan = plan_upgrade(checked)
         text = write(plan)
         if not sys.stdout.isatty():

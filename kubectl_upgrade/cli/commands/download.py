@@ -64,7 +64,7 @@ def download(
         _require_usable(plan)
     find_skopeo()
     releases = {version for plan in plans for hop in plan.hops for version in (hop.from_, hop.to)}
-    architectures = sorted({one for plan in plans for one in plan.architectures})
+    architectures = sorted({architecture for plan in plans for architecture in plan.architectures})
     try:
         directory.mkdir(mode=0o755, parents=True, exist_ok=True)
         with _progress() as report:
@@ -80,7 +80,7 @@ def download(
         raise StepError(message, f"check its free space and permissions, then {RETRY}") from error
     for note in sorted(wanted.notes):
         notify(f"note: {note}")
-    size = f"{several(len(index.files), 'file')} ({sum(one.size for one in index.files) >> 20} MiB)"
+    size = f"{several(len(index.files), 'file')} ({sum(stored.size for stored in index.files) >> 20} MiB)"
     notify(f"{directory} has {size} for {', '.join(architectures)}")
     notify("Carry it to the cluster, and plan again with --downloads-dir. That plan must show this digest:")
     typer.echo(index_digest(index))

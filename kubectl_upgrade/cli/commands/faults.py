@@ -28,11 +28,11 @@ _HOOKS = tuple(moment.NAME for moment in MOMENTS)
 def parse_faults(faults: Sequence[str]) -> list[Fault]:
     """Parse the values of `--fault`. `action=` also accepts a step, whose action may have a different name."""
     try:
-        found = [parse_fault(words) for words in faults]
+        parsed = [parse_fault(words) for words in faults]
     except ValueError as error:
         raise UsageError(f"--fault: {error}", fix="e.g. --fault client-kill,node=cp1,action=kubeadm-apply") from error
     # a hook runs on the operator's machine, so no action on a node has its name
-    hooks = [replace(fault, call=fault.call or HOOK_CALL) if fault.action in _HOOKS else fault for fault in found]
+    hooks = [replace(fault, call=fault.call or HOOK_CALL) if fault.action in _HOOKS else fault for fault in parsed]
     return [replace(fault, action=action) for fault in hooks for action in _actions(fault)]
 
 
@@ -102,10 +102,10 @@ def print_faults(model: ModelCluster, faults: Sequence[str]) -> list[str]:
     """Print when each fault fired. Return those that never fired, except random ones."""
     missed = []
     for words in faults:
-        found = parse_faults([words])
-        points = [point for fault, point in model.faults.struck if fault in found]
+        parsed = parse_faults([words])
+        points = [point for fault, point in model.faults.struck if fault in parsed]
         notify(f"fault {words}: " + ("; ".join(f"fired {point}" for point in points) or "never fired"))
-        if not points and found[0].probability is None:
+        if not points and parsed[0].probability is None:
             missed.append(words)
     return missed
 

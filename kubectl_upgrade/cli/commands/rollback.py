@@ -100,23 +100,23 @@ def rollback(
     )
     output = output_file(output)
     world = connection.world()
-    found = wait_for(world, _planned(world, options, _run_prefix(which), output))
+    planned = wait_for(world, _planned(world, options, _run_prefix(which), output))
     from kubectl_upgrade.checks import blockers
     from kubectl_upgrade.planner.unusable_choices import require_usable_choices
 
-    print_check_results(found.check_results)
-    notify(found.undoes())
+    print_check_results(planned.check_results)
+    notify(planned.undoes())
     origin = origin_of(invocation, RollbackWorkerFlags, _CHOICES)
-    stops = len(blockers(found.check_results))
+    stops = len(blockers(planned.check_results))
     if not stops:
-        require_usable_choices(found.plan)
-    write_plan(found.plan, output, "rollback", origin=origin, blockers=stops)
-    print_hooks(found.plan, {})
+        require_usable_choices(planned.plan)
+    write_plan(planned.plan, output, "rollback", origin=origin, blockers=stops)
+    print_hooks(planned.plan, {})
     if not no_hooks:
         warn_about_misnamed_hooks(connection.hooks)
     if stops:
-        blocked = {result.check for result in blockers(found.check_results)}
-        flags = earlier_waivers(found.backup.name[:8], blocked, world.clock.now().date())
+        blocked = {result.check for result in blockers(planned.check_results)}
+        flags = earlier_waivers(planned.backup.name[:8], blocked, world.clock.now().date())
         raise PreflightError(
             f"the rollback has {several(stops, 'blocker')} (see above); the plan was written for review only",
             fix="fix the problems, or use --waive where the check allows it, then run rollback again"
@@ -136,7 +136,10 @@ def earlier_waivers(short_run_id: str, checks: Collection[str], today: date) -> 
     except UpgradeError:
         return []
     days = (waiver.until if waiver.until >= today.isoformat() else "YYYY-MM-DD" for waiver in waivers)
-    return [f"--waive {quote(f'{one.check}={one.reason}@until={day}')}" for one, day in zip(waivers, days, strict=True)]
+    return [
+        f"--waive {quote(f'{waiver.check}={waiver.reason}@until={day}')}"
+        for waiver, day in zip(waivers, days, strict=True)
+    ]
 
 
 async def _planned(world: World, options: Options, short_run_id: str, output: Path | None) -> PlannedRollback:

@@ -70,20 +70,20 @@ def runs(
     from kubectl_upgrade.world.state import default_root
     from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
 
-    found = stored_runs(default_root())
+    all_runs = stored_runs(default_root())
     if action is Action.SHOW:
-        _show(chosen_run(found, wanted), output)
+        _show(chosen_run(all_runs, wanted), output)
     elif action is Action.PLAN:
-        _print_plan(chosen_run(found, wanted), output)
+        _print_plan(chosen_run(all_runs, wanted), output)
     elif action is Action.OUTPUT:
-        _print_output(chosen_run(found, wanted), output)
+        _print_output(chosen_run(all_runs, wanted), output)
     elif action is Action.PRUNE:
-        _prune(_prunable(found, (datetime.now(UTC) - timedelta(days=older)).isoformat(), keep), yes=yes)
+        _prune(_prunable(all_runs, (datetime.now(UTC) - timedelta(days=older)).isoformat(), keep), yes=yes)
     elif output is not Output.TEXT:
         names = ("run", "lastAt", "cluster", "to", "state")
-        write_data([dict(zip(names, (run.run, run.last, *_row(run)[2:]), strict=True)) for run in found], output)
-    elif found:
-        write_table([("RUN", "LAST AT", "CLUSTER", "TO", "STATE"), *map(_row, found)])
+        write_data([dict(zip(names, (run.run, run.last, *_row(run)[2:]), strict=True)) for run in all_runs], output)
+    elif all_runs:
+        write_table([("RUN", "LAST AT", "CLUSTER", "TO", "STATE"), *map(_row, all_runs)])
     else:
         notify(f"there are no runs in {default_root()}; other users and machines have their own directories")
 
@@ -124,17 +124,19 @@ def _print_output(run: StoredRun, form: Output) -> None:
 
     steps = failed_steps(run)
     if form is not Output.TEXT:
-        write_data([{"step": one.step, "at": one.at, "error": one.error, "output": one.output} for one in steps], form)
+        write_data(
+            [{"step": step.step, "at": step.at, "error": step.error, "output": step.output} for step in steps], form
+        )
         return
     if not steps:
         stop = last_error(run)
         notify(f"no step of run {run.run[:8]} has failed" + (f"; its last apply ended with:\n{stop}" if stop else ""))
-    for one in steps:
-        notify(f"{one.step} failed at {one.at[:19].replace('T', ' ')} UTC, in run {run.run[:8]}")
-        if one.output is None:
-            notify(f"{one.error}\n{one.why_no_output}")
+    for step in steps:
+        notify(f"{step.step} failed at {step.at[:19].replace('T', ' ')} UTC, in run {run.run[:8]}")
+        if step.output is None:
+            notify(f"{step.error}\n{step.why_no_output}")
         else:
-            typer.echo(escape_for_terminal(one.output) or "(no output)")
+            typer.echo(escape_for_terminal(step.output) or "(no output)")
 
 
 def _prune(old: list[StoredRun], *, yes: bool) -> None:
@@ -150,11 +152,11 @@ def _prune(old: list[StoredRun], *, yes: bool) -> None:
         notify("add --yes to delete them")
 
 
-def _prunable(found: list[StoredRun], before: str, keep: int) -> list[StoredRun]:
+def _prunable(all_runs: list[StoredRun], before: str, keep: int) -> list[StoredRun]:
     """Finished runs that are older than `before` and not among the `keep` newest of their cluster."""
     seen: dict[str, int] = {}
     old = []
-    for run in found:
+    for run in all_runs:
         seen[run.cluster_uid] = seen.get(run.cluster_uid, 0) + 1
         if not run.resumable and seen[run.cluster_uid] > keep and run.last < before:
             old.append(run)

@@ -127,7 +127,8 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
     if isinstance(plan, RepairPlan):
         names, screen, details = set(plan.nodes), repair_review(plan), list(repair_stages(plan, node))
     else:
-        names, screen, details = {one.name for one in node_targets(plan)}, review(plan, data), list(stages(plan, node))
+        names = {target.name for target in node_targets(plan)}
+        screen, details = review(plan, data), list(stages(plan, node))
     if node and node not in names:
         raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
     if output is Output.MARKDOWN:
@@ -155,11 +156,13 @@ def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: i
         typer.echo(as_text(waves.wave_review_data(wave, reviews), output.value), nl=False)
     else:
         typer.echo("\n".join(waves.overview_text(wave, reviews)))
-        for one in reviews:
-            steps = review_text(replace(one.screen, digest=wave.digest), one.details, scripts=text)
-            typer.echo("\n".join([*waves.members_text(one), steps, *_hooks(one.group.plan, hooks, text=text)]))
+        for reviewed in reviews:
+            steps = review_text(replace(reviewed.screen, digest=wave.digest), reviewed.details, scripts=text)
+            typer.echo(
+                "\n".join([*waves.members_text(reviewed), steps, *_hooks(reviewed.group.plan, hooks, text=text)])
+            )
     if text:
-        _print_scripts(one.group.plan for one in reviews)
+        _print_scripts(reviewed.group.plan for reviewed in reviews)
 
 
 def _changes(plan: Plan, node: str) -> Iterator[str]:

@@ -80,72 +80,72 @@ async def _show(
     shown, nodes = "", ShownNodes()
     while True:
         if repair is None:
-            found = await status_of(world, plan, nodes, file)
+            report = await status_of(world, plan, nodes, file)
         else:
-            found = await status_from_fences(world, [node.machine for node in repair.nodes.values()], file)
-        text = _printed(found, output)
+            report = await status_from_fences(world, [node.machine for node in repair.nodes.values()], file)
+        text = _printed(report, output)
         if text != shown:
             separator = "\n" if shown and output is Output.TEXT else ""
             columns = columns_of(sys.stdout) if output is Output.TEXT else 0
             sys.stdout.write(f"{separator}{wrap_message(text, columns) if columns else text}\n")
             sys.stdout.flush()
         shown = text
-        if not watch or not found.run:
+        if not watch or not report.run:
             return
         await world.clock.sleep(_POLL_SECONDS)
 
 
-def _printed(found: Status, output: Output) -> str:
+def _printed(report: Status, output: Output) -> str:
     if output is Output.YAML:
-        return "---\n" + as_text(asdict(found), "yaml").rstrip()
-    return json_line(asdict(found)) if output is Output.JSON else "\n".join(lines(found))
+        return "---\n" + as_text(asdict(report), "yaml").rstrip()
+    return json_line(asdict(report)) if output is Output.JSON else "\n".join(lines(report))
 
 
-def lines(found: Status) -> Iterator[str]:
+def lines(report: Status) -> Iterator[str]:
     """The status as lines of text. Line breaks in texts from the lock and the nodes are removed."""
-    return (for_display(" ".join(line.splitlines())) for line in _lines(found))
+    return (for_display(" ".join(line.splitlines())) for line in _lines(report))
 
 
-def _answer_lines(found: Status) -> Iterator[str]:
-    answer = found.answer
+def _answer_lines(report: Status) -> Iterator[str]:
+    answer = report.answer
     yield _HEADLINES[answer.state] + (f": {answer.reason}" if answer.reason else ".")
     if answer.nodes_planned:
         yield f"{answer.nodes_done} of {several(answer.nodes_planned, 'node')} done."
-    elif found.run and answer.nodes_planned is None:
+    elif report.run and answer.nodes_planned is None:
         yield "It is not known how many nodes are done."
-    busy = [node.name for node in found.nodes if node.state == "running"]
+    busy = [node.name for node in report.nodes if node.state == "running"]
     if busy and answer.state != "running":
         yield f"A step is still running on {some_of(busy)}, and continues without a client."
     yield from (f"   -> {line}" for line in answer.advice)
 
 
-def _lines(found: Status) -> Iterator[str]:
-    yield from _answer_lines(found)
+def _lines(report: Status) -> Iterator[str]:
+    yield from _answer_lines(report)
     yield ""
-    yield f"API    {found.api}"
-    if found.run:
-        whose = f" of {found.who} since {found.since}" if found.who else " (found on the nodes)"
-        yield f"run    {found.run[:8]}{whose}"
-        if found.campaign:
-            yield f"in     campaign {found.campaign}, {found.state}"
-        if found.step:
-            stopped = f", stopped since {found.answer.since}" if found.answer.since else ""
-            yield f"at     {found.step}{stopped}"
-        if found.ending:
-            yield f"ending {found.ending}"
-    yield from (f"using  {group}" for group in found.versions)
-    if found.first_step is not None:
-        yield f"step   {_first_step(found.first_step)}"
-    for node in found.nodes:
+    yield f"API    {report.api}"
+    if report.run:
+        whose = f" of {report.who} since {report.since}" if report.who else " (found on the nodes)"
+        yield f"run    {report.run[:8]}{whose}"
+        if report.campaign:
+            yield f"in     campaign {report.campaign}, {report.state}"
+        if report.step:
+            stopped = f", stopped since {report.answer.since}" if report.answer.since else ""
+            yield f"at     {report.step}{stopped}"
+        if report.ending:
+            yield f"ending {report.ending}"
+    yield from (f"using  {group}" for group in report.versions)
+    if report.first_step is not None:
+        yield f"step   {_first_step(report.first_step)}"
+    for node in report.nodes:
         yield from _node_lines(node)
 
 
-def _first_step(found: FirstStep) -> str:
-    told = f"first of two: control planes run {found.runs} and emulate {found.behaves_as}"
-    if not found.since:
-        return f"{told}; to make that final: {plan_command(found.runs)}"
+def _first_step(step: FirstStep) -> str:
+    told = f"first of two: control planes run {step.runs} and emulate {step.behaves_as}"
+    if not step.since:
+        return f"{told}; to make that final: {plan_command(step.runs)}"
     return (
-        f"{told} since {found.since}; until {found.until}, make it final (`apply`), or undo it (`abort`, then "
+        f"{told} since {step.since}; until {step.until}, make it final (`apply`), or undo it (`abort`, then "
         "`rollback -o FILE`, then `apply FILE`)"
     )
 

@@ -83,7 +83,7 @@ def _allowed(names: list[str], *, strict: bool) -> frozenset[str]:
         if kind in REFUSED:
             raise UsageError(f"--allow {name}: `apply` refuses such a plan", fix=_PLAN_AGAIN)
         if kind not in KINDS:
-            known = ", ".join(one for one in KINDS if one not in REFUSED)
+            known = ", ".join(known_kind for known_kind in KINDS if known_kind not in REFUSED)
             raise UsageError(f"--allow {name}: there is no such warning", fix=f"use one of: {known}")
     return frozenset(names)
 
@@ -91,14 +91,16 @@ def _allowed(names: list[str], *, strict: bool) -> frozenset[str]:
 def _strict_errors(results: list[Json]) -> list[PlanError]:
     """One error for all warnings that are not allowed, or none."""
     plans = (plan for result in results for plan in result.get("plans", [result]))
-    found = [(plan["file"], one) for plan in plans for one in plan.get("warnings", ()) if not one["allowed"]]
-    if not found:
+    disallowed = [
+        (plan["file"], warning) for plan in plans for warning in plan.get("warnings", ()) if not warning["allowed"]
+    ]
+    if not disallowed:
         return []
-    files = list(dict.fromkeys(file for file, _ in found))
-    message = f"--strict found {several(len(found), 'warning')} in {some_of(files)}"
-    if any(warning["refused"] for _, warning in found):
+    files = list(dict.fromkeys(file for file, _ in disallowed))
+    message = f"--strict found {several(len(disallowed), 'warning')} in {some_of(files)}"
+    if any(warning["refused"] for _, warning in disallowed):
         return [PlanError(message, fix=_PLAN_AGAIN)]
-    flags = " ".join(dict.fromkeys(f"--allow {warning['name']}" for _, warning in found))
+    flags = " ".join(dict.fromkeys(f"--allow {warning['name']}" for _, warning in disallowed))
     return [PlanError(message, fix=f"change the file, or accept the risk with {flags}")]
 
 
@@ -161,10 +163,15 @@ def _result(name: str, plan: Plan | RepairPlan, data: bytes, allowed: frozenset[
 
 def _warnings(warnings: Sequence[PlanWarning], allowed: frozenset[str]) -> Json:
     return {
-        "notes": [f"{'allowed' if one.is_allowed(allowed) else 'warning'}: {one}" for one in warnings],
+        "notes": [f"{'allowed' if warning.is_allowed(allowed) else 'warning'}: {warning}" for warning in warnings],
         "warnings": [
-            {"name": one.name, "message": str(one), "refused": one.refused, "allowed": one.is_allowed(allowed)}
-            for one in warnings
+            {
+                "name": warning.name,
+                "message": str(warning),
+                "refused": warning.refused,
+                "allowed": warning.is_allowed(allowed),
+            }
+            for warning in warnings
         ],
     }
 

@@ -69,10 +69,10 @@ def known_elsewhere(flag: str, context: Any) -> str:
     program = context.find_root().command
     names = program.list_commands(context) if isinstance(program, TyperGroup) else []
     commands = {name: program.resolve_command(context, [name])[1] for name in names}
-    found = [f"`{name}`" for name, command in commands.items() if any(flag in one.opts for one in command.params)]
-    if not found:
+    owners = [f"`{name}`" for name, command in commands.items() if any(flag in param.opts for param in command.params)]
+    if not owners:
         return ""
-    *others, last = found
+    *others, last = owners
     return f"{flag} is a flag of " + (f"{', '.join(others)} and {last}" if others else last)
 
 
@@ -82,8 +82,8 @@ def _similar(flag: str, own: Collection[str]) -> list[str]:
         return []
     names = [name.removeprefix("--") for name in own if name.startswith("--")]
     typed = flag.removeprefix("--").lower()
-    found = [name for name in names if name.startswith(typed)] or get_close_matches(typed, names, n=1, cutoff=0.75)
-    return [f"--{name}" for name in found]
+    matches = [name for name in names if name.startswith(typed)] or get_close_matches(typed, names, n=1, cutoff=0.75)
+    return [f"--{name}" for name in matches]
 
 
 def _did_you_mean(names: list[str]) -> str:

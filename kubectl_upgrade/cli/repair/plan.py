@@ -42,7 +42,7 @@ def choices_of(flags: RepairFlags, exclude: Sequence[str], waive: list[str], unt
     return Choices(
         restore=re.sub("/+", "/", flags.restore or ""),
         excluded=frozenset(_split(exclude)),
-        waivers=tuple(GoneWaiver(check=GONE, reason=one.reason, until=one.until) for one in waivers),
+        waivers=tuple(GoneWaiver(check=GONE, reason=waiver.reason, until=waiver.until) for waiver in waivers),
         trial=trial,
     )
 

@@ -24,7 +24,9 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
 
         plan = load_any_plan(file)
         return (None, plan) if isinstance(plan, RepairPlan) else (plan, None)
-    if not any(one.run.endswith(REPAIR_RUN_SUFFIX) for one in asyncio.run(DirectoryState(default_root()).unfinished())):
+    if not any(
+        known.run.endswith(REPAIR_RUN_SUFFIX) for known in asyncio.run(DirectoryState(default_root()).unfinished())
+    ):
         return None, None
     from kubectl_upgrade.repair.leads import unfinished_plan
 

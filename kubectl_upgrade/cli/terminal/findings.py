@@ -31,11 +31,11 @@ def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | N
     """Print the findings, and count the checks that passed. The stream is stderr if none is given."""
     from kubectl_upgrade.report.review import FindingText, with_their_nodes
 
-    found = ((one.result, one.check, one.finding) for one in check_results if one.finding is not None)
+    findings = ((result.result, result.check, result.finding) for result in check_results if result.finding is not None)
     grouped = with_their_nodes(
-        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in found
+        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in findings
     )
-    passed = sum(one.result == "pass" for one in check_results)
+    passed = sum(result.result == "pass" for result in check_results)
     stream = stream or sys.stderr
     # a terminal shows the end of the output; a file or a pager shows its beginning
     for line in finding_lines(grouped, several(passed, "check") if passed else "", stream, worst_last=stream.isatty()):
@@ -57,11 +57,11 @@ def result_data(check_result: CheckResult) -> dict[str, Any]:
 
 
 def finding_lines(
-    found: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO, *, worst_last: bool
+    findings: Iterable[tuple[FindingText, list[str]]], passed: str, stream: TextIO, *, worst_last: bool
 ) -> Iterator[str]:
     """Format the findings for this stream. `passed` is the text of the `ok` row; if empty, there is no such row."""
     rows: list[tuple[str, str, str, tuple[str, ...]]] = [("pass", passed, "", ())] if passed else []
-    rows += [(finding.result, _text(finding, nodes), finding.fix, finding.diff) for finding, nodes in _joined(found)]
+    rows += [(finding.result, _text(finding, nodes), finding.fix, finding.diff) for finding, nodes in _joined(findings)]
     order = list(MARKS)
     for result, text, fix, diff in sorted(rows, key=lambda row: order.index(row[0]), reverse=worst_last):
         yield from _row(result, for_display(text), stream)
@@ -70,13 +70,13 @@ def finding_lines(
         yield from (f"{' ' * _INDENT}  {for_display(line)}" for line in diff)
 
 
-def _joined(found: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[FindingText, list[str]]]:
+def _joined(findings: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[FindingText, list[str]]]:
     """Print each cause once. An unreachable node affects most checks: they share a line, which refers to the finding
     that names the cause.
     """
     unknown: dict[tuple[str, ...], list[FindingText]] = {}
     known: list[tuple[FindingText, list[str]]] = []
-    for finding, nodes in found:
+    for finding, nodes in findings:
         if finding.result == "unknown":
             unknown.setdefault((finding.message, *nodes), []).append(finding)
         else:

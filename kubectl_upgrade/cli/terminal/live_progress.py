@@ -149,11 +149,11 @@ class LiveProgress:
         )
         yield self._bar(passed / (passed + left))
         shown = max(_LEAST_TARGET_LINES, self._console.height - _OTHER_LINES) // 2
-        longest = sorted(tracker.at_work.values(), key=lambda one: (not one.step, one.since))
-        for one in longest[:shown]:
-            yield from self._at_work(one, now)
+        longest = sorted(tracker.at_work.values(), key=lambda target: (not target.step, target.since))
+        for target in longest[:shown]:
+            yield from self._at_work(target, now)
         if longest[shown:]:
-            steps = Counter(one.title for one in longest[shown:])
+            steps = Counter(target.title for target in longest[shown:])
             counts = ", ".join(f"{count} {title}" for title, count in steps.most_common())
             yield _cut(f"{len(longest) - shown} more: {counts}")
         yield _cut(self._stage_counts())
@@ -162,17 +162,19 @@ class LiveProgress:
         if stage:
             yield _cut(f"next  {stage}: {some_of(targets)}", "dim")
 
-    def _at_work(self, one: TargetInProgress, now: float) -> Iterator[RenderableType]:
-        passed, usual = now - one.since, self._tracker.expected(one)
-        late = self._tracker.is_late(one, now)
+    def _at_work(self, target: TargetInProgress, now: float) -> Iterator[RenderableType]:
+        passed, usual = now - target.since, self._tracker.expected(target)
+        late = self._tracker.is_late(target, now)
         elapsed = duration(passed) + (f" of about {_rough(usual)}" if usual > 1 else "")
-        if late and (drain := self._tracker.drain_of(one)):
+        if late and (drain := self._tracker.drain_of(target)):
             limits = dict.fromkeys(map(duration, (drain.timeout_seconds, drain.cap_seconds)))
             elapsed = f"{duration(passed)}, timeout {' to '.join(limits)}"
-        number = f" ({one.number}/{one.of})" if one.number and self._console.width >= _NARROW else ""
-        yield _sides(f"{one.target}  {one.title}{number}", elapsed, self._console.width, "yellow" if late else "cyan")
-        if one.said:
-            yield _cut(f"    {one.said}", "dim")
+        number = f" ({target.number}/{target.of})" if target.number and self._console.width >= _NARROW else ""
+        yield _sides(
+            f"{target.target}  {target.title}{number}", elapsed, self._console.width, "yellow" if late else "cyan"
+        )
+        if target.said:
+            yield _cut(f"    {target.said}", "dim")
 
     def _bar(self, share: float) -> Text:
         """A progress bar that is readable without colours."""

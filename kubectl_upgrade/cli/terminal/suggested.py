@@ -56,17 +56,17 @@ def complete_in_data(data: Any) -> Any:
     return complete_commands(data) if isinstance(data, str) else data
 
 
-def _with_flags(found: re.Match[str]) -> str:
-    name = found["name"]
+def _with_flags(match: re.Match[str]) -> str:
+    name = match["name"]
     # the process for one cluster of a directory has added its flags already
-    rest = found.string[found.end() :].partition("\n")[0] + " "
+    rest = match.string[match.end() :].partition("\n")[0] + " "
     taken = (
         words
         for flag, words in _typed.items()
         if (not _OURS.fullmatch(flag) if name is None else flag in _parameters(name))
         and not re.search(f" {re.escape(words)}[ `]", rest)
     )
-    return " ".join((found[0], *taken))
+    return " ".join((match[0], *taken))
 
 
 @cache
@@ -89,7 +89,7 @@ def _flags(connection: Any) -> Iterator[tuple[str, str]]:
             yield field.name, flag
             continue
         values = value if isinstance(value, list) else [value]
-        texts = [str(one.value if isinstance(one, Enum) else one) for one in values]
+        texts = [str(argument.value if isinstance(argument, Enum) else argument) for argument in values]
         yield field.name, " ".join(f"{flag} {quote(_with_placeholders(field.name, text))}" for text in texts)
 
 

@@ -85,7 +85,7 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
     skipped = skipped_trials(history.not_tried)
     if rehearsal:
         skipped = in_rehearsal(skipped)
-    yield from (f"warning: {one}" for one in skipped)
+    yield from (f"warning: {trial}" for trial in skipped)
     undrained = undrained_section(undrained_nodes(history))
     sections = {heading: first_lines(lines, _LISTED_WORKLOADS) for heading, lines in undrained.items()}
     for heading, lines in (sections | workload_sections(history.health, _LISTED_WORKLOADS)).items():
@@ -93,7 +93,7 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
         yield from (f"  {line}" for line in lines)
     if not_worse := not_worse_line(history.health):
         yield not_worse
-    steps = ", ".join(dict.fromkeys(one.step for one in skipped))
+    steps = ", ".join(dict.fromkeys(trial.step for trial in skipped))
     outcome = f"{_work_done(plan, history)} {history.with_downtime(health_verdict(history.health))}"
     yield f"{outcome} Skipped: {steps} (see above)." if skipped else outcome
 
@@ -104,7 +104,9 @@ def _work_done(plan: Plan, history: History) -> str:
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
     # nodes that an earlier run has upgraded are only prepared, and do not count
-    changed = {one.name for _, stage, targets in stages_of(plan) if not stage.is_non_disruptive for one in targets}
+    changed = {
+        target.name for _, stage, targets in stages_of(plan) if not stage.is_non_disruptive for target in targets
+    }
     planned = {target.name for target in node_targets(plan)} & {*changed, *left_behind(plan)}
     finished = len(history.nodes_done(plan) & planned)
     nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
@@ -119,7 +121,9 @@ def _finished_rollouts(plan: Plan, history: History) -> str:
     from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
     from kubectl_upgrade.steps.targets import Managed
 
-    planned = {one.target.name for one in stage_targets(plan) if isinstance(one.target, Managed)}
+    planned = {
+        stage_target.target.name for stage_target in stage_targets(plan) if isinstance(stage_target.target, Managed)
+    }
     behind = {*left_behind(plan), *awaiting_deletion(plan)}
     members = (entry for hop in plan.hops for entry in rolled_out(plan, hop) if entry.topology)
     owners = {(entry.namespace, entry.owner) for entry in members if Managed.of(entry).name in behind}
@@ -137,8 +141,8 @@ def _not_touched(plan: Plan, neighbours: UnmanagedAddOns | None) -> Iterator[str
     if neighbours is None:
         yield f"  {NOT_UPGRADED}: they could not be listed"
         return
-    for kind, found in other_add_ons(neighbours):
-        yield from wrap_text(f"  {kind:<18}", "\n".join(found), sys.stderr)
+    for kind, add_ons in other_add_ons(neighbours):
+        yield from wrap_text(f"  {kind:<18}", "\n".join(add_ons), sys.stderr)
 
 
 def time_lines(times: dict[str, NodeTimes], columns: int) -> Iterator[str]:

@@ -53,7 +53,7 @@ def wrap_message(message: str, columns: int) -> str:
     """Wrap each line of a message below its own indentation. With 0 columns, nothing changes."""
     lines: list[str] = []
     for line in message.split("\n"):
-        lead = found[0] if (found := _LEAD.match(line)) else ""
+        lead = match[0] if (match := _LEAD.match(line)) else ""
         lines += wrap_after(lead, line[len(lead) :], columns)
     return "\n".join(lines)
 

@@ -58,9 +58,9 @@ class FleetCheck:
         data = _data(clusters, self.connection)
         remember(self.connection)  # or suggested commands would name the last context
         sys.stdout.write("\n".join([*_table(clusters), ""]) if form == "table" else as_text(data, form))
-        if blocked := [context for context, found in clusters.items() if found.state == "blocked"]:
+        if blocked := [context for context, cluster in clusters.items() if cluster.state == "blocked"]:
             raise PreflightError(f"blockers in {several(len(blocked), 'cluster')}: {some_of(blocked)}", _ONE_CLUSTER)
-        if unsure := [context for context, found in clusters.items() if found.state != "ready"]:
+        if unsure := [context for context, cluster in clusters.items() if cluster.state != "ready"]:
             raise AccessError(f"could not check {several(len(unsure), 'cluster')}: {some_of(unsure)}", _ONE_CLUSTER)
 
     def _chosen(self, values: Sequence[str]) -> list[str]:
@@ -87,84 +87,84 @@ class FleetCheck:
 
     async def _inspect(self, world: World) -> ClusterCheck:
         """What was read stays in the row, even if no target can be chosen or the API server stops answering."""
-        found = ClusterCheck(state="unreachable")
+        cluster = ClusterCheck(state="unreachable")
         try:
             await require_api(world)
             facts = await gather_for_upgrade(world, self.requested, self.options, self.probe_workers, also=("backups",))
-            found, requested = check_from_facts(facts, world.clock.now()), self.requested
+            cluster, requested = check_from_facts(facts, world.clock.now()), self.requested
             # a cluster at the newest known minor is up to date, not blocked
             following = requested.minor_after(facts.kubeadm_config.kubernetes_version)
             if requested == RequestedVersion() and following > oldest_supported() and rules_for(following) is None:
                 requested = RequestedVersion(latest_patch=True)
             checked = await check_gathered(world, facts, requested, self.options)
-            found = with_checks(found, checked)
+            cluster = with_checks(cluster, checked)
             if self.has_policy:
                 try_planning(checked)
         except UsageError as error:  # the policy does not fit this cluster
-            return replace(found, state="invalid", message=error.message)
+            return replace(cluster, state="invalid", message=error.message)
         except UpgradeError as error:
-            state = "blocked" if isinstance(error, PreflightError) else found.state
-            return replace(found, state=state, message=error.message)
-        return found
+            state = "blocked" if isinstance(error, PreflightError) else cluster.state
+            return replace(cluster, state=state, message=error.message)
+        return cluster
 
 
 def _table(clusters: Mapping[str, ClusterCheck]) -> Iterator[str]:
-    yield from cluster_table([_COLUMNS, *(_row(context, found) for context, found in clusters.items())], sys.stdout)
-    ended = sum(found.support.ended for found in clusters.values() if found.support)
-    yield totals(found.state for found in clusters.values()) + (f"; {ended} out of support" if ended else "")
+    yield from cluster_table([_COLUMNS, *(_row(context, cluster) for context, cluster in clusters.items())], sys.stdout)
+    ended = sum(cluster.support.ended for cluster in clusters.values() if cluster.support)
+    yield totals(cluster.state for cluster in clusters.values()) + (f"; {ended} out of support" if ended else "")
 
 
-def _row(context: str, found: ClusterCheck) -> tuple[str, ...]:
-    last = (found.state, "; ".join(_reasons(found)))
-    if found.version is None or found.oldest is None:
+def _row(context: str, cluster: ClusterCheck) -> tuple[str, ...]:
+    last = (cluster.state, "; ".join(_reasons(cluster)))
+    if cluster.version is None or cluster.oldest is None:
         return context, *"-" * (len(_COLUMNS) - 3), *last
-    support, expiry, doubt = found.support, found.certificate, "?" if found.unread else ""
+    support, expiry, doubt = cluster.support, cluster.certificate, "?" if cluster.unread else ""
     ends = "?" if support is None else f"{'' if support.exact else 'before '}{support.date}"
     return (
         context,
-        f"{found.version}" + (f" (oldest {found.oldest})" if found.oldest.line != found.version.line else ""),
+        f"{cluster.version}" + (f" (oldest {cluster.oldest})" if cluster.oldest.line != cluster.version.line else ""),
         ends + (" (ended)" if support and support.ended else ""),
         f"{expiry.at:%Y-%m-%d}{doubt}{' (expired)' if expiry.expired else ''}" if expiry else "?",
-        some_of([runtime.replace("://", " ") for runtime in found.runtimes], 2) or "?",
-        f"{found.backup:%Y-%m-%d}{doubt}" if found.backup else doubt or "none",
-        str(found.target or "-"),
+        some_of([runtime.replace("://", " ") for runtime in cluster.runtimes], 2) or "?",
+        f"{cluster.backup:%Y-%m-%d}{doubt}" if cluster.backup else doubt or "none",
+        str(cluster.target or "-"),
         *last,
     )
 
 
-def _reasons(found: ClusterCheck) -> Iterator[str]:
+def _reasons(cluster: ClusterCheck) -> Iterator[str]:
     """The checks that block; for an incomplete cluster, those that could not be completed."""
-    result, prefix = ("unknown", "not checked: ") if found.state == "incomplete" else ("blocker", "")
-    if checks := list(dict.fromkeys(one.check for one in found.results if one.result == result)):
+    result, prefix = ("unknown", "not checked: ") if cluster.state == "incomplete" else ("blocker", "")
+    if checks := list(dict.fromkeys(outcome.check for outcome in cluster.results if outcome.result == result)):
         yield prefix + some_of(checks)
-    if found.message:
-        yield first_line(" ".join(found.message.split()))
+    if cluster.message:
+        yield first_line(" ".join(cluster.message.split()))
 
 
 def _data(clusters: Mapping[str, ClusterCheck], connection: Connection) -> Json:
     """The table as data. docs/reference/output.md describes the fields."""
-    states = dict(Counter(found.state for found in clusters.values()))
+    states = dict(Counter(cluster.state for cluster in clusters.values()))
     rows = []
-    for context, found in clusters.items():
+    for context, cluster in clusters.items():
         remember(replace(connection, context=context))
-        rows.append(complete_in_data(_cluster_data(context, found)))
+        rows.append(complete_in_data(_cluster_data(context, cluster)))
     return {"states": states, "clusters": rows}
 
 
-def _cluster_data(context: str, found: ClusterCheck) -> Json:
-    expiry = found.certificate
+def _cluster_data(context: str, cluster: ClusterCheck) -> Json:
+    expiry = cluster.certificate
     return {
         "context": context,
-        "state": found.state,
-        "message": redacted(found.message),
-        "cluster": found.name,
-        "from": found.version and str(found.version),
-        "to": found.target and str(found.target),
-        "oldest": found.oldest and str(found.oldest),
-        "endOfSupport": found.support and found.support._asdict(),
+        "state": cluster.state,
+        "message": redacted(cluster.message),
+        "cluster": cluster.name,
+        "from": cluster.version and str(cluster.version),
+        "to": cluster.target and str(cluster.target),
+        "oldest": cluster.oldest and str(cluster.oldest),
+        "endOfSupport": cluster.support and cluster.support._asdict(),
         "certificate": expiry and {**expiry._asdict(), "at": expiry.at.isoformat()},
-        "runtimes": list(found.runtimes),
-        "backup": found.backup and found.backup.isoformat(),
-        "unread": list(found.unread),
-        "checks": [result_data(one) for one in found.results],
+        "runtimes": list(cluster.runtimes),
+        "backup": cluster.backup and cluster.backup.isoformat(),
+        "unread": list(cluster.unread),
+        "checks": [result_data(result) for result in cluster.results],
     }

@@ -95,7 +95,9 @@ def refuse(problems: Sequence[PlanError]) -> None:
     lines = [problem.message for problem in problems[:_LISTED_PROBLEMS]]
     if len(problems) > _LISTED_PROBLEMS:
         lines.append(f"and {several(len(problems) - _LISTED_PROBLEMS, 'more problem')}")
-    raise PlanError("\n".join(lines), fix="; ".join(dict.fromkeys(one.fix for one in problems[:_LISTED_PROBLEMS])))
+    raise PlanError(
+        "\n".join(lines), fix="; ".join(dict.fromkeys(problem.fix for problem in problems[:_LISTED_PROBLEMS]))
+    )
 
 
 def _plan_files(directory: Path) -> list[tuple[str, Path]]:

@@ -78,26 +78,28 @@ def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
     """Asks only the local journal: the parent must learn of a failure at once, also if the API server is down."""
     if isinstance(error, LockedError):
         return ClusterState(state="locked", message=error.message)
-    found = ClusterState(state="failed", message=error.message, approval=error.approval, health=error.downtime)
+    cluster = ClusterState(state="failed", message=error.message, approval=error.approval, health=error.downtime)
     with suppress(UpgradeError):
-        found = asyncio.run(_with_journal(found, world, plan))
+        cluster = asyncio.run(_with_journal(cluster, world, plan))
     if isinstance(error, WindowClosedError):
-        return replace(found, state="waiting", opens=error.opens, message="")
+        return replace(cluster, state="waiting", opens=error.opens, message="")
     if isinstance(error, StoppedError):
-        return replace(found, state="paused" if error.approval else "stopped", next_pause_after=error.next_pause_after)
-    if found.changed or found.approval:
-        return found
+        return replace(
+            cluster, state="paused" if error.approval else "stopped", next_pause_after=error.next_pause_after
+        )
+    if cluster.changed or cluster.approval:
+        return cluster
     return replace(
-        found, state=next((state for kind, state in _UNCHANGED.items() if isinstance(error, kind)), "failed")
+        cluster, state=next((state for kind, state in _UNCHANGED.items() if isinstance(error, kind)), "failed")
     )
 
 
-async def _with_journal(found: ClusterState, world: World, plan: Plan) -> ClusterState:
+async def _with_journal(cluster: ClusterState, world: World, plan: Plan) -> ClusterState:
     journal = await world.state.resume(plan.cluster.uid)
     if journal is None:
-        return found
+        return cluster
     try:
         history = await History.load(journal, world.clock)
     finally:
         await journal.close()
-    return replace(found, run=journal.run, at=history.stage_reached, changed=bool(history.changed_nodes(plan)))
+    return replace(cluster, run=journal.run, at=history.stage_reached, changed=bool(history.changed_nodes(plan)))

@@ -83,9 +83,9 @@ def apply_wave(
         with directory_lock(directory):
             states = _checked_states(wave, connection, options.campaign)
             if options.campaign is None:
-                states = {context: _without_campaign(found) for context, found in states.items()}
+                states = {context: _without_campaign(cluster) for context, cluster in states.items()}
                 work = partial(unless_in_campaign, work)
-            wanted = {context for context, found in states.items() if needs_apply(found, options.campaign)}
+            wanted = {context for context, cluster in states.items() if needs_apply(cluster, options.campaign)}
             if options.confirm and wanted:
                 _confirm(summary, wanted, options)
             queue = WaveQueue(states, wanted, options.max_failures)
@@ -93,13 +93,13 @@ def apply_wave(
             _run(wave, queue, runner, options, last_event)
 
 
-def _without_campaign(found: ClusterState) -> ClusterState:
+def _without_campaign(cluster: ClusterState) -> ClusterState:
     """The next maintenance has the same digest as the last, so an earlier campaign's result must not count as done."""
-    if found.state == "done" and found.repeatable and found.campaign:
+    if cluster.state == "done" and cluster.repeatable and cluster.campaign:
         return replace(
-            found, state="locked", message="this maintenance has run before; repeat it with a new --campaign"
+            cluster, state="locked", message="this maintenance has run before; repeat it with a new --campaign"
         )
-    return found
+    return cluster
 
 
 def prepare_wave(directory: Path, connection: Connection, options: WaveOptions, work: Work) -> None:
@@ -108,7 +108,7 @@ def prepare_wave(directory: Path, connection: Connection, options: WaveOptions, 
         wave = read_wave(directory)
         with directory_lock(directory):
             states = _checked_states(wave, connection, None)
-            queue = WaveQueue(states, {context for context, found in states.items() if needs_prepare(found)}, None)
+            queue = WaveQueue(states, {context for context, cluster in states.items() if needs_prepare(cluster)}, None)
             runner = Runner(wave, queue, partial(run_cluster, connection, work, "ready"), options.parallel)
             _run(wave, queue, runner, options, last_event)
 
@@ -130,7 +130,7 @@ def _checked_states(wave: Wave, connection: Connection, campaign: Campaign | Non
     fix = "check that each plan is named after its cluster's context, and that `kubectl --context NAME` reaches it"
     invalid = (member for member in wave.members if states[member.context].state == "invalid")
     refuse([PlanError(f"{member.file}: {states[member.context].message}", fix) for member in invalid])
-    counted = totals(found.state for found in states.values())
+    counted = totals(cluster.state for cluster in states.values())
     notify(f"{quote(str(wave.directory))}, {counted}; digest {wave.digest}")
     return states
 
@@ -196,8 +196,8 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
 
 def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str, ClusterState]) -> str:
     """The command that continues. It retries the failures of a campaign only if no cluster is paused."""
-    paused = [found.approval for found in states.values() if found.state == "paused" and found.approval]
-    failed = [found.approval for found in states.values() if found.state == "failed" and found.approval]
+    paused = [cluster.approval for cluster in states.values() if cluster.state == "paused" and cluster.approval]
+    failed = [cluster.approval for cluster in states.values() if cluster.state == "failed" and cluster.approval]
     command = replace(typed, approve=tuple(dict.fromkeys((*typed.approve, *(paused or failed)))))
     if (following := _next_pause_after(states)) is not None:
         command.pause_after = following
@@ -207,15 +207,15 @@ def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str,
 
 def _next_pause_after(states: Mapping[str, ClusterState]) -> str | None:
     """The next value of --pause-after. None until every cluster has reached it, or if no value fits all plans."""
-    values = {found.next_pause_after for found in states.values() if found.state not in _FINISHED}
-    if values != {""} and any(found.state in _FINISHED for found in states.values()):
+    values = {cluster.next_pause_after for cluster in states.values() if cluster.state not in _FINISHED}
+    if values != {""} and any(cluster.state in _FINISHED for cluster in states.values()):
         return None
     return values.pop() if len(values) == 1 else None
 
 
 def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> UpgradeError | None:
     """None if every cluster is done; exit code 8 if the others only wait; else 5."""
-    left = {context: found for context, found in queue.states.items() if found.state not in _FINISHED}
+    left = {context: cluster for context, cluster in queue.states.items() if cluster.state not in _FINISHED}
     if not left:
         return None
     message = f"{len(left)} of {several(len(queue.states), 'cluster')} did not finish: {_by_state(left)}"
@@ -224,10 +224,10 @@ def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> Upgr
     if queue.halted and queue.queued:
         message += f"; {len(queue.queued)} did not start, because failures exceed --max-failures"
     again = f"run {'apply' if options.command else 'prepare'} again{_approvals(left)}"
-    is_at_pause = all(found.state == "stopped" and found.next_pause_after is not None for found in left.values())
+    is_at_pause = all(cluster.state == "stopped" and cluster.next_pause_after is not None for cluster in left.values())
     if is_at_pause and _next_pause_after(queue.states) is None:
         again += "; the plans have different hops, so apply them one at a time, or leave out --pause-after"
-    if all(found.state in _WAITING for found in left.values()) and (signals or not queue.queued):
+    if all(cluster.state in _WAITING for cluster in left.values()) and (signals or not queue.queued):
         return StoppedError(message, fix=f"to continue, {again}")
     return StepError(message, fix=f"fix the causes in the table, then {again}")
 
@@ -236,13 +236,15 @@ def _approvals(states: Mapping[str, ClusterState]) -> str:
     """Separate flags for pauses and for failures, so that approving the canaries does not also retry what failed."""
     lines = ""
     for state, verb in (("paused", "continue"), ("failed", "retry")):
-        if values := [found.approval for found in states.values() if found.state == state and found.approval]:
+        if values := [cluster.approval for cluster in states.values() if cluster.state == state and cluster.approval]:
             lines += f"\n      to {verb} {several(len(values), f'{state} cluster')}, add: --approve {','.join(values)}"
     return lines
 
 
 def _by_state(states: Mapping[str, ClusterState]) -> str:
-    return ", ".join(f"{count} {state}" for state, count in Counter(one.state for one in states.values()).most_common())
+    return ", ".join(
+        f"{count} {state}" for state, count in Counter(cluster.state for cluster in states.values()).most_common()
+    )
 
 
 @contextmanager

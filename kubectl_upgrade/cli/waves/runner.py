@@ -62,8 +62,10 @@ class Runner:
     @contextmanager
     def _catching_signals(self) -> Iterator[None]:
         # `nohup` has asked to ignore SIGHUP
-        caught = [one for one in STOP_SIGNALS if one != signal.SIGHUP or signal.getsignal(one) != signal.SIG_IGN]
-        before = {one: signal.signal(one, lambda number, _: self.signals.append(number)) for one in caught}
+        caught = [
+            signum for signum in STOP_SIGNALS if signum != signal.SIGHUP or signal.getsignal(signum) != signal.SIG_IGN
+        ]
+        before = {signum: signal.signal(signum, lambda number, _: self.signals.append(number)) for signum in caught}
         try:
             yield
         finally:

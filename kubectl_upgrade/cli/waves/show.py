@@ -62,7 +62,9 @@ class GroupReview(NamedTuple):
 
     @property
     def member_rows(self) -> list[tuple[str, ...]]:
-        return [(one.context, one.cluster, one.endpoint, some_of(one.nodes, 2)) for one in self.group.members]
+        return [
+            (member.context, member.cluster, member.endpoint, some_of(member.nodes, 2)) for member in self.group.members
+        ]
 
     @property
     def row(self) -> tuple[str, ...]:
@@ -76,10 +78,10 @@ def review_wave(directory: Path) -> tuple[Wave, list[GroupReview]]:
     """Read the directory and review each group."""
     groups = Groups()
     wave = read_wave(directory, lambda member, plan, file: groups.add(member.context, plan, file))
-    found = groups.largest_first()
-    counter = Counter("reviewing groups", len(found))
+    sorted_groups = groups.largest_first()
+    counter = Counter("reviewing groups", len(sorted_groups))
     reviews = []
-    for number, group in enumerate(found, 1):
+    for number, group in enumerate(sorted_groups, 1):
         reviews.append(GroupReview(number, group, review(group.plan, group.file), list(stages(group.plan))))
         counter.advance()
     return wave, reviews
@@ -91,7 +93,7 @@ def _title(wave: Wave, reviews: Sequence[GroupReview]) -> str:
 
 def _shared(reviews: Sequence[GroupReview]) -> tuple[list[Shared], list[Shared]]:
     """The warnings and the findings of all groups."""
-    groups = [(one.screen, one.contexts) for one in reviews]
+    groups = [(reviewed.screen, reviewed.contexts) for reviewed in reviews]
     return shared_warnings(groups), shared_findings(groups)
 
 
@@ -109,34 +111,34 @@ def overview_text(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
         for finding in findings:
             yield from wrap_text("  ", f"{finding.name} ({finding.text}) in {finding.where(plans)}", sys.stdout)
         yield ""
-    for one in reviews:
-        _, _, contexts, way, nodes, differs = one.row
-        yield from wrap_text("", f"{one.heading} ({contexts})", sys.stdout)
+    for reviewed in reviews:
+        _, _, contexts, way, nodes, differs = reviewed.row
+        yield from wrap_text("", f"{reviewed.heading} ({contexts})", sys.stdout)
         yield from wrap_text("  ", f"{way}; {nodes}", sys.stdout)
-        if one.group.differs_in:
+        if reviewed.group.differs_in:
             yield from wrap_text("  ", f"differs from group 1 in: {differs}", sys.stdout)
     yield ""
     yield from wrap_text("", _ABOUT, sys.stdout)
 
 
-def members_text(one: GroupReview) -> Iterator[str]:
+def members_text(reviewed: GroupReview) -> Iterator[str]:
     """What precedes the review of a group."""
-    yield f"\n===== {one.heading} =====\n"
-    rows = [[name.upper() for name in _MEMBER_COLUMNS], *one.member_rows]
+    yield f"\n===== {reviewed.heading} =====\n"
+    rows = [[name.upper() for name in _MEMBER_COLUMNS], *reviewed.member_rows]
     yield from map(escape_for_terminal, table_lines(rows, columns_of(sys.stdout)))
-    yield f"\n{one.example}\n"
+    yield f"\n{reviewed.example}\n"
 
 
 def wave_markdown(wave: Wave, reviews: Sequence[GroupReview], max_bytes: int | None = None) -> str:
     """The review as a pull request comment. The steps come last, because they are the first to be left out."""
     blocks, steps = list(_overview_blocks(wave, reviews)), []
-    for one in reviews:
-        members = collapsible_block(some_of(one.contexts), [*table(_MEMBER_COLUMNS, one.member_rows), ""])
-        heading = [f"## {one.heading}\n", members, f"{escape_markdown(one.example)}\n"]
-        blocks.append("\n".join([*heading, *screen_blocks(one.screen)]))
-        steps += [f"## Steps of group {one.number}\n", *step_blocks(one.details)]
-        steps += change_blocks(node_changes(one.group.plan))
-    refused = any(one.screen.refused for one in reviews)
+    for reviewed in reviews:
+        members = collapsible_block(some_of(reviewed.contexts), [*table(_MEMBER_COLUMNS, reviewed.member_rows), ""])
+        heading = [f"## {reviewed.heading}\n", members, f"{escape_markdown(reviewed.example)}\n"]
+        blocks.append("\n".join([*heading, *screen_blocks(reviewed.screen)]))
+        steps += [f"## Steps of group {reviewed.number}\n", *step_blocks(reviewed.details)]
+        steps += change_blocks(node_changes(reviewed.group.plan))
+    refused = any(reviewed.screen.refused for reviewed in reviews)
     last = apply_hint("these plans", str(wave.directory), wave.digest, refused=refused)
     return join_within_limit(blocks, steps, last, max_bytes)
 
@@ -144,14 +146,16 @@ def wave_markdown(wave: Wave, reviews: Sequence[GroupReview], max_bytes: int | N
 def _overview_blocks(wave: Wave, reviews: Sequence[GroupReview]) -> Iterator[str]:
     plans, (warnings, findings) = len(wave.members), _shared(reviews)
     yield f"## {escape_markdown(str(wave.directory))}: {_title(wave, reviews)}\n"
-    yield from warning_blocks([f"{one.text}. [{one.name}] In {one.where(plans)}." for one in warnings])
+    yield from warning_blocks([f"{warning.text}. [{warning.name}] In {warning.where(plans)}." for warning in warnings])
     if not warnings:
         yield "No plan has a warning.\n"
     if findings:
         yield f"**{_FINDINGS}:**\n"
-        yield from (f"- {escape_markdown(f'{one.name} ({one.text}) in {one.where(plans)}')}" for one in findings)
+        yield from (
+            f"- {escape_markdown(f'{finding.name} ({finding.text}) in {finding.where(plans)}')}" for finding in findings
+        )
         yield ""
-    yield from table(_GROUP_COLUMNS, (one.row for one in reviews))
+    yield from table(_GROUP_COLUMNS, (reviewed.row for reviewed in reviews))
     yield f"\n{_ABOUT}\n"
 
 
@@ -159,11 +163,13 @@ def wave_review_data(wave: Wave, reviews: Sequence[GroupReview]) -> Json:
     """The review as data. Each group's `review` is what `show` prints for its first plan."""
     groups = [
         {
-            "clusters": [member._asdict() for member in one.group.members],
-            "differsIn": one.group.differs_in,
-            "review": review_data(one.group.plan, one.screen, one.details),
+            "clusters": [member._asdict() for member in reviewed.group.members],
+            "differsIn": reviewed.group.differs_in,
+            "review": review_data(reviewed.group.plan, reviewed.screen, reviewed.details),
         }
-        for one in reviews
+        for reviewed in reviews
     ]
-    warnings = [{"name": one.name, "message": one.text, "contexts": one.contexts} for one in _shared(reviews)[0]]
+    warnings = [
+        {"name": warning.name, "message": warning.text, "contexts": warning.contexts} for warning in _shared(reviews)[0]
+    ]
     return {"digest": wave.digest, "plans": len(wave.members), "warnings": warnings, "groups": groups}

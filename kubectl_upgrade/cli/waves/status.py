@@ -34,9 +34,9 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
             separator = "\n" if shown and output is Output.TEXT else ""
             print(f"{separator}{text}", file=sys.stdout, flush=True)
         # between two clusters, none is running for a moment
-        running = any(found.state == "running" for found in states.values())
+        running = any(cluster.state == "running" for cluster in states.values())
         if not watch or not (running or was_running):
             return
         shown, was_running = text, running
-        nodes = max(found.nodes or 0 for found in states.values())
+        nodes = max(cluster.nodes or 0 for cluster in states.values())
         select.select([], [], [], min(max(_POLL_SECONDS, nodes / _NODES_PER_SECOND), _LONGEST_PAUSE))

@@ -29,13 +29,13 @@ def wave_table(wave: Wave, states: Mapping[str, ClusterState], stream: TextIO, *
         header.append("NODES")
     rows = [(*header, "STATE", "AT", "DETAILS")]
     for member in wave.members:
-        found = states[member.context]
+        cluster = states[member.context]
         cells = [member.context, member.target]
         if nodes:
-            cells.append("-" if found.nodes is None else f"{found.nodes_at_target}/{found.nodes}")
-        rows.append((*cells, found.state, found.at or "-", _details(found)))
+            cells.append("-" if cluster.nodes is None else f"{cluster.nodes_at_target}/{cluster.nodes}")
+        rows.append((*cells, cluster.state, cluster.at or "-", _details(cluster)))
     yield from cluster_table(rows, stream)
-    yield totals(found.state for found in states.values())
+    yield totals(cluster.state for cluster in states.values())
 
 
 def cluster_table(rows: Iterable[Sequence[str]], stream: TextIO) -> list[str]:
@@ -57,13 +57,13 @@ def first_line(message: str) -> str:
     return line if len(line) <= _LONGEST_DETAILS else f"{line[:_LONGEST_DETAILS]}..."
 
 
-def _details(found: ClusterState) -> str:
+def _details(cluster: ClusterState) -> str:
     parts = [
-        first_line(found.message),
-        found.health.removesuffix("."),
-        f"the window opens {found.opens:%a %Y-%m-%d %H:%M %Z}" if found.opens else "",
-        f"campaign {found.campaign}" if found.campaign else "",
-        f"continue with --approve {found.approval}" if found.approval else "",
+        first_line(cluster.message),
+        cluster.health.removesuffix("."),
+        f"the window opens {cluster.opens:%a %Y-%m-%d %H:%M %Z}" if cluster.opens else "",
+        f"campaign {cluster.campaign}" if cluster.campaign else "",
+        f"continue with --approve {cluster.approval}" if cluster.approval else "",
     ]
     return "; ".join(part for part in parts if part)
 
@@ -75,18 +75,22 @@ def wave_data(wave: Wave, states: Mapping[str, ClusterState]) -> Json:
             "context": member.context,
             "plan": member.digest,
             "to": member.target,
-            "state": found.state,
-            "campaign": found.campaign,
-            "run": found.run,
-            "at": found.at,
-            "message": redacted(found.message),
-            "health": found.health,
-            "approval": found.approval,
-            "opens": found.opens.isoformat() if found.opens else None,
-            "nodes": found.nodes,
-            "nodesAtTarget": found.nodes_at_target,
+            "state": cluster.state,
+            "campaign": cluster.campaign,
+            "run": cluster.run,
+            "at": cluster.at,
+            "message": redacted(cluster.message),
+            "health": cluster.health,
+            "approval": cluster.approval,
+            "opens": cluster.opens.isoformat() if cluster.opens else None,
+            "nodes": cluster.nodes,
+            "nodesAtTarget": cluster.nodes_at_target,
         }
         for member in wave.members
-        for found in [states[member.context]]
+        for cluster in [states[member.context]]
     ]
-    return {"digest": wave.digest, "states": dict(Counter(one["state"] for one in clusters)), "clusters": clusters}
+    return {
+        "digest": wave.digest,
+        "states": dict(Counter(cluster["state"] for cluster in clusters)),
+        "clusters": clusters,
+    }

@@ -34,7 +34,9 @@ class Result:
 async def read_result(cluster: Cluster, campaign: str, plan: str) -> Result | None:
     """The result of this plan in this campaign, or in the latest campaign that ran it if `campaign` is empty."""
     results = _parse(await _read(cluster))
-    return next((one for one in reversed(results) if one.plan == plan and campaign in {one.campaign, ""}), None)
+    return next(
+        (result for result in reversed(results) if result.plan == plan and campaign in {result.campaign, ""}), None
+    )
 
 
 async def write_result(cluster: Cluster, result: Result) -> None:
@@ -48,7 +50,7 @@ async def write_result(cluster: Cluster, result: Result) -> None:
 async def _add(cluster: Cluster, result: Result) -> None:
     lease = await _read(cluster)
     results = _parse(lease)
-    if any(one.run == result.run for one in results):
+    if any(recorded.run == result.run for recorded in results):
         return
     annotations = {_RESULTS: msgspec.json.encode([*results, result][-_KEPT:]).decode()}
     if lease is None:
@@ -79,4 +81,4 @@ def _parse(lease: Json | None) -> list[Result]:
             fix=f"make sure that no scheduler repeats a finished campaign, then `kubectl -n kube-system delete lease "
             f"{RESULTS_NAME}`",
         ) from error
-    return [one for one in results if NAME.fullmatch(one.campaign)]
+    return [result for result in results if NAME.fullmatch(result.campaign)]

@@ -126,17 +126,17 @@ async def _end_foreign_run(
             fix=f"kubectl upgrade-cp abort --run {wanted} PLAN; {where_the_plan_is(wanted)}. If that machine is lost "
             "too, see `kubectl upgrade-cp explain guides/take-over/if-the-plan-file-is-lost`",
         )
-    found = await find_run(world, plan, wanted, without)
-    if found.offline:
+    foreign_run = await find_run(world, plan, wanted, without)
+    if foreign_run.offline:
         raise AccessError(
             "the API server is unavailable, but abort has to uncordon nodes",
             fix=f"repair it with `{PLAN_REPAIR}`, then run abort again",
         )
     await retry_api(world.clock, lambda: require_permissions(world.cluster, plan, ending=True))
-    journal = await world.state.adopt(plan.cluster.uid, found.run, digest(plan))
+    journal = await world.state.adopt(plan.cluster.uid, foreign_run.run, digest(plan))
     try:
-        taken = await open_run(world, plan, journal, apply_options, found.epoch)
-        await take_lock(taken, apply_options.who, create=found.holder is None, aborting=True)
+        taken = await open_run(world, plan, journal, apply_options, foreign_run.epoch)
+        await take_lock(taken, apply_options.who, create=foreign_run.holder is None, aborting=True)
         await fence_control_planes(taken, without)
         await fence_marked_nodes(taken, without)
         await abort_run(taken, without)

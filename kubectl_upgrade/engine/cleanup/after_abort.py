@@ -43,10 +43,10 @@ class _ClusterState:
     @property
     def uniform(self) -> bool:
         """Whether everything is at one version, without emulation."""
-        found = {*self.servers.values(), *(node.kubelet for node in self.nodes), self.config}
-        found |= set(filter(None, map(self.installed, self.nodes))) | {old for _, old in self.left}
-        found |= set() if isinstance(self.kube_proxy, Unknown) else {self.kube_proxy}
-        return len(found) == 1 and not self.emulated
+        versions = {*self.servers.values(), *(node.kubelet for node in self.nodes), self.config}
+        versions |= set(filter(None, map(self.installed, self.nodes))) | {old for _, old in self.left}
+        versions |= set() if isinstance(self.kube_proxy, Unknown) else {self.kube_proxy}
+        return len(versions) == 1 and not self.emulated
 
     @property
     def left(self) -> tuple[tuple[str, Version], ...]:
@@ -160,14 +160,14 @@ def _next_commands(plan: Plan, seen: _ClusterState, without: Collection[str]) ->
         yield f"to {back}: {again if plan.is_rollback else 'kubectl upgrade-cp rollback -o rollback.yaml'}"
 
 
-def _by_version(found: Iterable[tuple[str, Version]]) -> str:
+def _by_version(versions: Iterable[tuple[str, Version]]) -> str:
     """Format as `v1.37.3 (cp1), v1.36.3 (cp2, cp3)`. If there is only one version, the nodes are omitted."""
-    return _grouped((name, str(version)) for name, version in sorted(found, key=lambda one: one[1], reverse=True))
+    return _grouped((name, str(version)) for name, version in sorted(versions, key=lambda pair: pair[1], reverse=True))
 
 
-def _grouped(found: Iterable[tuple[str, str]]) -> str:
+def _grouped(pairs: Iterable[tuple[str, str]]) -> str:
     groups = defaultdict[str, list[str]](list)
-    for name, what in found:
+    for name, what in pairs:
         groups[what].append(name)
     if len(groups) == 1:
         return next(iter(groups))

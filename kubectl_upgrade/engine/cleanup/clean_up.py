@@ -138,8 +138,8 @@ async def may_end_without(run: Run, target: NodeTarget) -> bool:
 
 async def remaining_nodes(run: Run) -> tuple[NodeTarget, ...]:
     """The nodes of this run that are still in the cluster."""
-    found = await run.api(lambda: read_nodes(run.world.cluster))
-    uids = {node.uid for node in found}
+    nodes = await run.api(lambda: read_nodes(run.world.cluster))
+    uids = {node.uid for node in nodes}
     for target in _touched(run):
         if target.uid not in uids:
             run.note(_LEFT.format(target.name))

@@ -21,9 +21,11 @@ async def add_way_out(cluster: Cluster, error: UpgradeError, command: str) -> No
         required = await read_required_webhooks(cluster)
     except AccessError:
         required = ()
-    services = {one.service for one in required if one.name == name} - {""}
+    services = {webhook.service for webhook in required if webhook.name == name} - {""}
     # the others of its Service would refuse the next request
-    down = [one for one in required if one.name == name or (one.service in services and _is_needed(one))]
+    down = [
+        webhook for webhook in required if webhook.name == name or (webhook.service in services and _is_needed(webhook))
+    ]
     advice = (
         f'the required webhook "{name}" is unavailable. Repair its server, then run {command} again. It cannot recover '
         "if its pods need a cordoned node (it may refuse `kubectl uncordon`, too), or if it has to admit its own pods, "
@@ -50,5 +52,5 @@ def _is_needed(webhook: Webhook) -> bool:
 
 
 def _patches(webhooks: Sequence[Webhook], policy: str) -> str:
-    commands = policy_patches(((one.configuration, one.name) for one in webhooks), policy)
+    commands = policy_patches(((webhook.configuration, webhook.name) for webhook in webhooks), policy)
     return "\n".join(f"  {command}" for command in commands)

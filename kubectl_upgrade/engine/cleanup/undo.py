@@ -160,7 +160,9 @@ async def return_settings(run: Run, without: Collection[str]) -> None:
 def _has_reached(run: Run, step: type[Step]) -> bool:
     """Whether a node may have started a stage with this step."""
     traces = Traces.of(run)
-    return any(traces.phase(one) > Phase.UNTOUCHED for one in stage_targets(run.plan) if one.stage.steps_of(step))
+    return any(
+        traces.phase(target) > Phase.UNTOUCHED for target in stage_targets(run.plan) if target.stage.steps_of(step)
+    )
 
 
 async def _on_one_control_plane(run: Run, without: Collection[str], action: Action, done: str, by_hand: str) -> None:
@@ -186,8 +188,8 @@ async def undo_pin(run: Run) -> None:
     """
     context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", UnpinEtcd.NAME))
     tags = _tags_in_plan(run)
-    found = await run.api(lambda: run.world.cluster.get(PATH))
-    if not tags and etcd_pin(found).short_run_id != context.short_run_id:
+    config_map = await run.api(lambda: run.world.cluster.get(PATH))
+    if not tags and etcd_pin(config_map).short_run_id != context.short_run_id:
         return
     pin = await run.api(lambda: read_pin(context))
     if not pin.is_of(context):
@@ -216,9 +218,9 @@ async def undo_emulation(run: Run) -> None:
 
     Control planes are not restarted, so they keep emulating it.
     """
-    found = emulation(await run.api(lambda: run.world.cluster.get(PATH)))
+    marker = emulation(await run.api(lambda: run.world.cluster.get(PATH)))
     context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", EndEmulation.NAME))
-    if found.short_run_id != context.short_run_id:
+    if marker.short_run_id != context.short_run_id:
         return
     await run.api(lambda: finish_emulation(context))
     run.note("emulated-version was removed from kubeadm-config; API servers keep the flag until they are replaced")

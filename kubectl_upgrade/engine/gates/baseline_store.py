@@ -67,7 +67,7 @@ def encode_baseline(baseline: Baseline) -> str:
     entries = []
     for workload, served in sorted(baseline.served.items()):
         positions = sorted(position[node] for node in served.nodes)
-        distances = [one - before for before, one in zip([0, *positions], positions, strict=False)]
+        distances = [index - before for before, index in zip([0, *positions], positions, strict=False)]
         entry = _Entry(*workload, served.replicas, sorted(served.revisions), distances, served.moved_after)
         entry.unrelated, entry.unrelated_pods = served.unrelated, sorted(served.unrelated_pods)
         entry.everywhere, entry.generation = served.everywhere, served.generation
@@ -114,7 +114,9 @@ def decode_baseline(text: str) -> Baseline | None:
         settled_after=stored.settled_after,
         settled_at=stored.settled_at,
         failing={workload: frozenset(untried) for workload, untried in stored.failing if workload in served},
-        excuses=frozenset(Excuse(one.kind, visible(one.subject), visible(one.evidence)) for one in stored.excuses),
+        excuses=frozenset(
+            Excuse(excuse.kind, visible(excuse.subject), visible(excuse.evidence)) for excuse in stored.excuses
+        ),
         cordoned=frozenset(stored.cordoned),
         crash_looping=dict(stored.crash_looping),
         before=stored.before,
@@ -145,7 +147,7 @@ async def save(run: Run, baseline: Baseline) -> None:
         shared = replace(shared, before=snapshot_store.shorten_snapshot(shared.before, _LONGEST_SNAPSHOT))
         text = encode_baseline(shared)
     while len(text) > _LONGEST and shared.served:
-        largest = sorted(shared.served.items(), key=lambda one: -one[1].replicas - len(one[1].nodes))
+        largest = sorted(shared.served.items(), key=lambda pair: -pair[1].replicas - len(pair[1].nodes))
         kept = dict(largest[: len(largest) * 3 // 4])
         shared = replace(shared, served=kept, excuses=shared.excuses | {SHORTENED_BASELINE})
         text = encode_baseline(shared)
@@ -175,8 +177,8 @@ async def _write_lease(run: Run, text: str) -> None:
     wanted = {"annotations": {_RUN: run.fence.run, _BASELINE: text}, "ownerReferences": [owner]}
     try:
         # read first: the RBAC role of an earlier release can create this Lease, but cannot read it
-        found = (await run.world.cluster.get(BASELINE_PATH))["metadata"]
-        if not wanted.items() <= found.items():
+        current = (await run.world.cluster.get(BASELINE_PATH))["metadata"]
+        if not wanted.items() <= current.items():
             await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
     except NotFoundError:
         metadata = {"name": BASELINE_NAME, "namespace": "kube-system", **wanted}

@@ -37,9 +37,9 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
     max_unavailable = stage.most_unavailable(len(worker.pool.nodes))
     while True:
         run.raise_if_stopped(f"{worker.name} was not started")
-        found = await run.api(run.node_list.fresh)
-        require_nobody_else(run, worker, found)
-        down = _down(run, worker, found, disrupted=disrupted)
+        nodes = await run.api(run.node_list.fresh)
+        require_nobody_else(run, worker, nodes)
+        down = _down(run, worker, nodes, disrupted=disrupted)
         if len(down) >= max_unavailable:
             run.notify_once(
                 f"not starting more workers of pool {worker.pool.name}: "
@@ -49,8 +49,8 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
             async def missing_capacity() -> str | None:
                 nonlocal down
                 run.raise_if_stopped(f"{worker.name} was not started")
-                found = await run.api(run.node_list.fresh)
-                down = _down(run, worker, found, disrupted=disrupted)
+                nodes = await run.api(run.node_list.fresh)
+                down = _down(run, worker, nodes, disrupted=disrupted)
                 return _missing_capacity(down, worker, max_unavailable)
 
             what = f"enough available nodes in pool {worker.pool.name}"
@@ -74,9 +74,9 @@ def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int)
     )
 
 
-def require_nobody_else(run: Run, worker: Worker, found: Sequence[NodeObject]) -> None:
+def require_nobody_else(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> None:
     """Raise StepError if someone else is upgrading the worker, or has upgraded it beyond the target version."""
-    node = node_of(worker, found)
+    node = node_of(worker, nodes)
     if node is None:
         return
     if node.kubelet > run.plan.highest:

@@ -35,9 +35,11 @@ async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> Non
     planned = {node.name: node.uid for pool in run.plan.pools for node in pool.nodes}
     gone = {name for name, uid in planned.items() if uid not in health.node_uids}
     if not run.plan.managed:  # otherwise the plan itself replaces Nodes
-        before = (one for one, served in scope.baseline.served.items() if one.kind == NODE and served.nodes)
-        gone |= {one.name for one in before if one not in health.instances}
-    judged = {one.subject for one in scope.baseline.excuses}
+        before = (
+            workload for workload, served in scope.baseline.served.items() if workload.kind == NODE and served.nodes
+        )
+        gone |= {workload.name for workload in before if workload not in health.instances}
+    judged = {excuse.subject for excuse in scope.baseline.excuses}
     names = sorted(name for name in gone - run.working_on - run.failed if str(Workload(NODE, name)) not in judged)
     departures = [await _departure(run, name, replaced=Workload(NODE, name) in health.instances) for name in names]
     await _require_excuses(run, departures, scope)
@@ -46,7 +48,7 @@ async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> Non
 async def require_harmless_departure(run: Run, name: str, *, replaced: bool, has_recovered: bool = True) -> None:
     """The same for a worker in progress. Without `has_recovered`, it does not help that its steps are done."""
     baseline, subject = run.replicas.baseline, str(Workload(NODE, name))
-    if baseline and not any(one.subject == subject for one in baseline.excuses):
+    if baseline and not any(excuse.subject == subject for excuse in baseline.excuses):
         gone = await _departure(run, name, replaced=replaced, has_recovered=has_recovered)
         await _require_excuses(run, [gone], scope_of(run))
 
@@ -98,7 +100,7 @@ def _released_at(run: Run, name: str, *, journal_is_partial: bool) -> float:
 
     def last(step: str, times: Mapping[str, datetime]) -> float:
         ids = ((StepId.parse(text), at) for text, at in times.items())
-        return max((at.timestamp() for one, at in ids if (one.target, one.step) == (name, step)), default=0)
+        return max((at.timestamp() for step_id, at in ids if (step_id.target, step_id.step) == (name, step)), default=0)
 
     drained, uncordoned = (
         last(DrainNode.NAME, run.history.steps_begun),
@@ -124,5 +126,5 @@ async def _events_of(run: Run, name: str) -> dict[str, float] | None:
     events = await run.api(lambda: unless_forbidden(run.world.cluster.list(_EVENTS, fields=fields), "list events"))
     if isinstance(events, Unknown):
         return None
-    times = ((one.get("lastTimestamp") or one.get("eventTime") or "", one.get("reason", "")) for one in events)
-    return {reason: datetime.fromisoformat(at).timestamp() for at, reason in sorted(one for one in times if one[0])}
+    times = ((event.get("lastTimestamp") or event.get("eventTime") or "", event.get("reason", "")) for event in events)
+    return {reason: datetime.fromisoformat(at).timestamp() for at, reason in sorted(pair for pair in times if pair[0])}

@@ -85,20 +85,22 @@ class DrainTurns:
         matchers = await run.api(run.health.pdbs.fresh)
         if isinstance(matchers, Unknown) or not matchers:
             return {}
-        if self._inherited is None and any(one.budget.owner or one.budget.needs_all for one in matchers):
+        if self._inherited is None and any(matcher.budget.owner or matcher.budget.needs_all for matcher in matchers):
             await self._inherit(run)
         pods = await run.api(lambda: run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}"))
         moving = [pod for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
         # a PDB that never allows evictions blocks both drains anyway, so waiting would not help
         return {
-            one.budget: len(chosen) for one, chosen in pods_by_budget(moving, matchers).items() if not one.budget.never
+            matcher.budget: len(chosen)
+            for matcher, chosen in pods_by_budget(moving, matchers).items()
+            if not matcher.budget.never
         }
 
     async def _inherit(self, run: Run) -> None:
         nodes = await run.api(run.node_list.fresh)
         if self._inherited is None:
-            ours = (one for one in nodes if one.cordoned and one.annotations.get(CORDON_ANNOTATION) == run.short_id)
-            self._inherited = {one.name for one in ours} - self._needs.keys()
+            ours = (node for node in nodes if node.cordoned and node.annotations.get(CORDON_ANNOTATION) == run.short_id)
+            self._inherited = {node.name for node in ours} - self._needs.keys()
             run.cordon_order[:0] = sorted(self._inherited)
 
 

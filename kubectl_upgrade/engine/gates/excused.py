@@ -36,7 +36,7 @@ def _awaiting_rollback(run: Run) -> frozenset[str]:
         return frozenset()
     hop, stage = run.stage
     reached = hop.stages[: hop.stages.index(stage) + 1]
-    if any(restarts_static_pods(planned.step) for one in reached for planned in one.steps):
+    if any(restarts_static_pods(planned.step) for earlier in reached for planned in earlier.steps):
         return frozenset()
     records = run.state(NodeRecords)
     workers = frozenset(
@@ -56,12 +56,16 @@ async def note_excuses(run: Run, *excuses: Excuse) -> None:
         await _store(run, replace(baseline, excuses=baseline.excuses.union(excuses)))
 
 
-async def note_failures(run: Run, found: Iterable[Regression]) -> None:
+async def note_failures(run: Run, regressions: Iterable[Regression]) -> None:
     """Remember that the run answers for these workloads until they recover, whatever others do to them meanwhile."""
     baseline = run.replicas.baseline or Baseline(served={})
     # control plane components exit whenever their API server restarts, and are never excused
-    ours = (one for one in found if one.is_ours and one.workload.kind != STATIC_POD and one.workload in baseline.served)
-    if new := {one.workload: one.untried_revisions for one in ours if one.workload not in baseline.failing}:
+    ours = (
+        loss
+        for loss in regressions
+        if loss.is_ours and loss.workload.kind != STATIC_POD and loss.workload in baseline.served
+    )
+    if new := {loss.workload: loss.untried_revisions for loss in ours if loss.workload not in baseline.failing}:
         await _store(run, replace(baseline, failing={**baseline.failing, **new}))
 
 

@@ -79,7 +79,7 @@ async def ensure_baseline(run: Run) -> Baseline:
     if baseline is None:
         health = await run.api(run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
-        revised = [one for one in baseline.served if one.kind in {STATEFUL_SET, DAEMON_SET}]
+        revised = [workload for workload in baseline.served if workload.kind in {STATEFUL_SET, DAEMON_SET}]
         baseline = baseline.with_generations(await run.api(lambda: run.health.owners(revised)))
         baseline = replace(baseline, cordoned=health.cordoned_by_others)
         run.replicas.observe(health)
@@ -140,8 +140,8 @@ async def observe_health(run: Run) -> None:
     comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, only_observes=True, began=began)
     try:
         with suppress(AccessError):
-            found = await comparison.regressions()
-            await note_failures(run, (one for one in found if one.is_crash_looping))
+            regressed = await comparison.regressions()
+            await note_failures(run, (loss for loss in regressed if loss.is_crash_looping))
     finally:
         gate.observe_at = _rested_at(run, now)
 
@@ -163,8 +163,8 @@ async def require_health_at_end(run: Run) -> None:
     silent = await wait_for_heartbeats(run)
     for _ in range(_LAST_ROUNDS):
         comparison = _Comparison(run)
-        found = await comparison.wait("all steps are done")
-        clean = 0 if found else clean + 1
+        regressed = await comparison.wait("all steps are done")
+        clean = 0 if regressed else clean + 1
         if clean == _CLEAN_ROUNDS:
             break
     baseline = await ensure_baseline(run)
@@ -274,9 +274,9 @@ class _Comparison:
         if awaited and is_short_wait_between_workers and await _are_ready_daemon_pods(self.run, awaited):
             return []
         began = self.run.world.clock.monotonic()
-        found = await self.regressions()
+        regressed = await self.regressions()
         self.run.state(HealthGate).rested_at = _rested_at(self.run, began)
-        return found
+        return regressed
 
     async def regressions(self) -> list[Regression]:
         """Read the cluster once, update the baseline, and return the regressions that have no excuse."""
@@ -293,20 +293,20 @@ class _Comparison:
         baseline = before if self.only_observes else _with_additions(run, before, health)
         run.replicas.baseline = baseline
         scope = self._scope(health)
-        found = _without_coincidences(run, list(regressions(baseline, health, scope)), health, scope)
-        unrelated = _unrelated(found, scope)
+        regressed = _without_coincidences(run, list(regressions(baseline, health, scope)), health, scope)
+        unrelated = _unrelated(regressed, scope)
         widespread = unrelated if is_widespread(unrelated, baseline) else []
-        self.excuses = {one.excuse for one in found if one.excuse} - {one.excuse for one in widespread}
+        self.excuses = {loss.excuse for loss in regressed if loss.excuse} - {loss.excuse for loss in widespread}
         for excuse in sorted(self.excuses):
             report_excuse(run, excuse)
         if not widespread:
-            run.replicas.baseline = _with_findings(baseline, health, found, scope)
+            run.replicas.baseline = _with_findings(baseline, health, regressed, scope)
             # After a drain, a slow crash loop starts again with a Ready pod, and the final comparison cannot see it.
-            await note_excuses(run, *(one.excuse for one in unrelated if one.excuse and one.is_crash_looping))
+            await note_excuses(run, *(loss.excuse for loss in unrelated if loss.excuse and loss.is_crash_looping))
         if baseline is not before:
             await baseline_store.save(run, await ensure_baseline(run))
-        ours = [*(one for one in found if one.is_ours), *widespread]
-        return [one for one in ours if one.node or not self.only_nodes]
+        ours = [*(loss for loss in regressed if loss.is_ours), *widespread]
+        return [loss for loss in ours if loss.node or not self.only_nodes]
 
 
 async def _are_ready_daemon_pods(run: Run, awaited: Collection[Key]) -> bool:
@@ -330,17 +330,17 @@ def _moved_from(run: Run, nodes: Collection[str]) -> set[Workload]:
     return {workload for name in nodes if name in records for workload in records[name].local}
 
 
-def _unrelated(found: Sequence[Regression], scope: Scope) -> list[Regression]:
+def _unrelated(regressed: Sequence[Regression], scope: Scope) -> list[Regression]:
     """Those with this excuse that may lose it. What fails on workers that await their rollback never does."""
-    excused = (one for one in found if one.excuse and one.excuse.kind is Kind.UNRELATED)
-    return [one for one in excused if (one.pod.node if one.pod else one.node) not in scope.awaiting_rollback]
+    excused = (loss for loss in regressed if loss.excuse and loss.excuse.kind is Kind.UNRELATED)
+    return [loss for loss in excused if (loss.pod.node if loss.pod else loss.node) not in scope.awaiting_rollback]
 
 
-def _without_coincidences(run: Run, found: list[Regression], health: Health, scope: Scope) -> list[Regression]:
+def _without_coincidences(run: Run, regressed: list[Regression], health: Health, scope: Scope) -> list[Regression]:
     """Withdraw the excuse of workloads that have failed together after a drain or reboot."""
-    new = [one for one in _unrelated(found, scope) if not _had_failed_before_its_move(one, scope.baseline)]
-    together = {one.key for one in after_one_disruption(new, _disruptions(run), health)}
-    return [replace(one, unrelated=0) if one.key in together else one for one in found]
+    new = [loss for loss in _unrelated(regressed, scope) if not _had_failed_before_its_move(loss, scope.baseline)]
+    together = {loss.key for loss in after_one_disruption(new, _disruptions(run), health)}
+    return [replace(loss, unrelated=0) if loss.key in together else loss for loss in regressed]
 
 
 def _had_failed_before_its_move(lost: Regression, baseline: Baseline) -> bool:
@@ -357,7 +357,7 @@ def _disruptions(run: Run) -> Iterator[tuple[float, float]]:
             yield ended.timestamp() - run.history.seconds[step], ended.timestamp()
 
 
-def _with_findings(baseline: Baseline, health: Health, found: Sequence[Regression], scope: Scope) -> Baseline:
+def _with_findings(baseline: Baseline, health: Health, regressed: Sequence[Regression], scope: Scope) -> Baseline:
     """Remember the unrelated failures for when the run moves their pods, and forget those that have recovered."""
 
     def is_compared(workload: Workload) -> bool:
@@ -366,12 +366,12 @@ def _with_findings(baseline: Baseline, health: Health, found: Sequence[Regressio
         is_down = any(health.tally(Workload(NODE, name)).unready for name in nodes & scope.may_be_down)
         return workload not in scope.moving and nodes.isdisjoint(scope.in_progress) and not is_down
 
-    losses = {one.workload: one for one in found if not one.node}
+    losses = {loss.workload: loss for loss in regressed if not loss.node}
     entries = {
         workload: with_unrelated(entry, losses.get(workload))
         for workload, entry in baseline.served.items()
         if (entry.unrelated or workload in losses) and is_compared(workload)
     }
-    recovered = set(filter(is_compared, baseline.failing)) - {one.workload for one in found if one.owed}
+    recovered = set(filter(is_compared, baseline.failing)) - {loss.workload for loss in regressed if loss.owed}
     failing = {workload: untried for workload, untried in baseline.failing.items() if workload not in recovered}
     return replace(baseline.updated(entries), failing=failing)

@@ -41,7 +41,7 @@ async def wait_for_heartbeats(run: Run) -> list[str]:
     clock = run.world.clock
     first = await _read(run)
     now, end = clock.now().timestamp(), clock.monotonic() + _LIMIT_SECONDS
-    silent = {name for name, one in first.items() if abs(now - one.at) > one.interval + _MARGIN_SECONDS}
+    silent = {name for name, beat in first.items() if abs(now - beat.at) > beat.interval + _MARGIN_SECONDS}
     while silent:
         silent &= {node.name for node in await run.api(run.node_list.fresh) if node.ready}
         if not silent or clock.monotonic() >= end:
@@ -57,7 +57,7 @@ async def wait_for_heartbeats(run: Run) -> list[str]:
 
 async def _read(run: Run) -> Mapping[str, _Heartbeat]:
     try:
-        found = await run.api(lambda: run.world.cluster.list_mapped(_NODE_LEASES, _heartbeat, shape=LeaseShape))
+        heartbeats = await run.api(lambda: run.world.cluster.list_mapped(_NODE_LEASES, _heartbeat, shape=LeaseShape))
     except ApiError as error:
         if error.status != FORBIDDEN or error.starting:
             raise
@@ -66,7 +66,7 @@ async def _read(run: Run) -> Mapping[str, _Heartbeat]:
             "kubelets still report; see `kubectl upgrade-cp rbac`"
         )
         return {}
-    return {one.node: one for one in found}
+    return {heartbeat.node: heartbeat for heartbeat in heartbeats}
 
 
 def _heartbeat(lease: Json) -> _Heartbeat | None:

@@ -103,7 +103,7 @@ def ignored_kubelet_access(excuses: Collection[Excuse]) -> Iterator[Problem]:
 
 def _control_plane_for(run: Run, node: str) -> ControlPlane:
     """The node itself, or for a worker the first control plane."""
-    return next((one for one in run.plan.control_planes if one.name == node), run.plan.control_planes[0])
+    return next((target for target in run.plan.control_planes if target.name == node), run.plan.control_planes[0])
 
 
 async def _ask(run: Run, node: str, kubelets: Sequence[str]) -> Maybe[Mapping[str, KubeletAnswer]]:
@@ -113,7 +113,7 @@ async def _ask(run: Run, node: str, kubelets: Sequence[str]) -> Maybe[Mapping[st
     if isinstance(answers, Unknown):
         run.notify_once(f"could not test whether the API server on {asked.name} reaches kubelets: {answers.reason}")
         return answers
-    return {one.node: one for one in answers if one.node in kubelets}
+    return {answer.node: answer for answer in answers if answer.node in kubelets}
 
 
 async def _is_ready(run: Run, name: str) -> bool:

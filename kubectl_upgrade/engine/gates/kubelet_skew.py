@@ -41,7 +41,7 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
 
 def _has_begun(run: Run, hop: Hop) -> bool:
     non_disruptive = non_disruptive_stages(run.plan)
-    return any(one.stage_id not in non_disruptive for one in run.history.begun_in(hop))
+    return any(target.stage_id not in non_disruptive for target in run.history.begun_in(hop))
 
 
 async def _apiserver_versions(run: Run) -> set[Version]:

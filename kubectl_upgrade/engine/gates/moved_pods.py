@@ -45,14 +45,20 @@ class MovedPods:
         if self._health is None:
             since = clock.monotonic()
             await self._let_others_join(workloads)
-        elif any(one.is_ours for one in self.losses):
+        elif any(loss.is_ours for loss in self.losses):
             since = max(self._read_at, clock.monotonic() - reads.share_seconds(workloads))
         else:
             since = clock.monotonic() - min(_pause(self._health), _CONFIRMATION_SECONDS)
-            await reads.pods([one for one in workloads if reads.listed_at(one) <= since or not self._is_steady(one)])
+            await reads.pods(
+                [
+                    workload
+                    for workload in workloads
+                    if reads.listed_at(workload) <= since or not self._is_steady(workload)
+                ]
+            )
             since = -inf
         self._health, self._read_at = await reads.pods(workloads, since), clock.monotonic()
-        self._listed_at = {one: reads.listed_at(one) for one in workloads}
+        self._listed_at = {workload: reads.listed_at(workload) for workload in workloads}
         self._unready_at = self._read_at
         self._sample_until = self._read_at + (_pause(self._health) if self._health else 0)
         return self._health
@@ -60,20 +66,20 @@ class MovedPods:
     async def are_still_missing(self, workloads: Collection[Workload]) -> bool:
         """Whether a sample shows that one of the losses persists."""
         health, now = self._health, self.run.world.clock.monotonic()
-        ours = [one for one in self.losses if one.is_ours and one.workload in workloads]
+        ours = [loss for loss in self.losses if loss.is_ours and loss.workload in workloads]
         if health is None or now >= self._sample_until:
             return False
-        if lacking := [one.workload for one in ours if one.lacks_pods]:
+        if lacking := [loss.workload for loss in ours if loss.lacks_pods]:
             # a controller that is behind works in the order of the evictions, which is that of the names
             last = max(lacking)
             count = len(health.live(last))
-            found = await shared_reads(self.run).pods([last], now - min(count / _PODS_PER_SECOND, _LONGEST_PAUSE))
-            return found is not None and len(found.live(last)) <= count
+            sample = await shared_reads(self.run).pods([last], now - min(count / _PODS_PER_SECOND, _LONGEST_PAUSE))
+            return sample is not None and len(sample.live(last)) <= count
         unready = [
             pod
-            for one in ours
-            for pod in health.tally(one.workload).unready
-            if pod.uid in self.awaited.get(one.workload, ())
+            for loss in ours
+            for pod in health.tally(loss.workload).unready
+            if pod.uid in self.awaited.get(loss.workload, ())
         ]
         if not unready:
             return False
@@ -95,7 +101,7 @@ class MovedPods:
         reads, clock = shared_reads(self.run), self.run.world.clock
         began = clock.monotonic()
         for _ in range(reads.share_seconds(workloads)):
-            if not is_changing_workers(self.run) or all(reads.listed_at(one) > began for one in workloads):
+            if not is_changing_workers(self.run) or all(reads.listed_at(workload) > began for workload in workloads):
                 return
             await clock.sleep(1)
 

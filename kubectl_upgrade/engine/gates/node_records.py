@@ -77,7 +77,7 @@ def _decoded(run: Run, text: str) -> NodeRecord | None:
     baseline = baseline_store.decode_baseline(stored.baseline)
     if baseline is None or stored.run != run.short_id:
         return None
-    if not all(one.has_valid_namespace for one in baseline.served if one.kind in OWNER_RESOURCES):
+    if not all(workload.has_valid_namespace for workload in baseline.served if workload.kind in OWNER_RESOURCES):
         return None
     local = {Workload(kind, name): count for kind, name, count in stored.local}
     return NodeRecord(
@@ -141,10 +141,10 @@ async def _annotate(run: Run, name: str, text: str | None) -> None:
     path = f"/api/v1/nodes/{name}"
     with suppress(NotFoundError):
         for tries_left in reversed(range(_TRIES)):
-            found = (await run.world.cluster.get(path))["metadata"]
-            if (found.get("annotations") or {}).get(RECORD_ANNOTATION) == text:
+            current = (await run.world.cluster.get(path))["metadata"]
+            if (current.get("annotations") or {}).get(RECORD_ANNOTATION) == text:
                 return
-            metadata: Json = {key: found[key] for key in ("uid", "resourceVersion")}
+            metadata: Json = {key: current[key] for key in ("uid", "resourceVersion")}
             try:
                 await run.cluster.patch(path, {"metadata": {**metadata, "annotations": {RECORD_ANNOTATION: text}}})
             except ConflictError:

@@ -42,9 +42,9 @@ def _seconds_left(run: Run, now: datetime) -> float:
     # this journal may lack a step that another client finished just before this one took over
     if history.shared:
         left = LONGEST_OBSERVATION_SECONDS - history.total_seconds
-    for one in stage_targets(run.plan):
-        for planned in one.stage.steps:
-            seconds = observation_seconds(planned.step, control_plane=isinstance(one.target, ControlPlane))
-            if seconds and (ended := history.steps_ended.get(str(one.id_of(planned)))):
+    for stage_target in stage_targets(run.plan):
+        for planned in stage_target.stage.steps:
+            seconds = observation_seconds(planned.step, control_plane=isinstance(stage_target.target, ControlPlane))
+            if seconds and (ended := history.steps_ended.get(str(stage_target.id_of(planned)))):
                 left = max(left, seconds - (now - ended).total_seconds())
     return min(left, LONGEST_OBSERVATION_SECONDS)

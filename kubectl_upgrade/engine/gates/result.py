@@ -34,7 +34,7 @@ async def record_comparison(
     while True:
         after = await run.api(lambda: read_snapshot(run.health, before))
         result = compare(before, after)
-        states = (after.states.get((one.kind, one.name)) for one in (*result.worse, *result.starting))
+        states = (after.states.get((problem.kind, problem.name)) for problem in (*result.worse, *result.starting))
         starting = any(state and state.starting for state in states)
         if not starting or run.stop.reason or clock.monotonic() + _PAUSE_SECONDS > deadline:
             break
@@ -44,7 +44,7 @@ async def record_comparison(
     # the operator has accepted these, so they come last
     accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
     result = replace(result, worse=(*result.worse, *accepted), unread=(*result.unread, *stale))
-    stored = [one.as_stored() for one in sorted(excuses)]
+    stored = [excuse.as_stored() for excuse in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())
     )
@@ -52,8 +52,8 @@ async def record_comparison(
 
 def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Problem]:
     """Pods without a controller that a drain has evicted. In a snapshot, they look as if their owners deleted them."""
-    named = {one.subject for one in result.worse}
-    for subject in sorted({one.subject for one in excuses if one.kind is Kind.EVICTED} - named):
+    named = {problem.subject for problem in result.worse}
+    for subject in sorted({excuse.subject for excuse in excuses if excuse.kind is Kind.EVICTED} - named):
         kind, _, name = subject.partition(" ")
         if kind == POD:
             yield Problem(kind, name, "no longer exists", down=True)

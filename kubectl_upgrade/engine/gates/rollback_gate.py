@@ -51,9 +51,9 @@ async def require_older_kubelets(run: Run, hop: Hop, stage: Stage) -> None:
 async def _newer_on_disk(run: Run, hop: Hop, nodes: Sequence[NodeObject]) -> list[str]:
     """List the reachable nodes whose next restart would start a kubelet of a newer minor version."""
     hosts = await probe_hosts(run.world.nodes, [Machine(node.name, node.internal_ip) for node in nodes], ("kubeadm",))
-    found = {name: host.kubeadm for name, host in hosts.items() if isinstance(host, HostFacts)}
+    installed = {name: host.kubeadm for name, host in hosts.items() if isinstance(host, HostFacts)}
     return [
         f"{name} ({kubeadm.kubelet} is installed)"
-        for name, kubeadm in found.items()
+        for name, kubeadm in installed.items()
         if isinstance(kubeadm, Kubeadm) and kubeadm.kubelet is not None and kubeadm.kubelet.minors_above(hop.to) > 0
     ]

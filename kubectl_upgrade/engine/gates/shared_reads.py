@@ -33,25 +33,27 @@ class SharedReads:
 
         They were requested after this call, or after `since` by the monotonic clock.
         """
-        outdated = [one for one in workloads if self.listed_at(one) <= since]
+        outdated = [workload for workload in workloads if self.listed_at(workload) <= since]
         if not workloads or (outdated and await self._pods.fresh(outdated) is None):
             return None
         return Health(
-            instances={one: self._latest[one][1].instances[one] for one in workloads},
-            tallies={one: self._latest[one][1].tally(one) for one in workloads},
+            instances={workload: self._latest[workload][1].instances[workload] for workload in workloads},
+            tallies={workload: self._latest[workload][1].tally(workload) for workload in workloads},
         )
 
     async def owners(self, workloads: Collection[Workload]) -> dict[Workload, Owner]:
         """Like `HealthReader.owners`."""
-        found = await self._owners.fresh(workloads) if workloads else {}
-        return {one: found[one] for one in workloads if one in found}
+        owners = await self._owners.fresh(workloads) if workloads else {}
+        return {workload: owners[workload] for workload in workloads if workload in owners}
 
     def listed_at(self, workload: Workload) -> float:
         return self._latest[workload][0] if workload in self._latest else -inf
 
     def share_seconds(self, workloads: Iterable[Workload]) -> int:
         """For how long gates share a list of these workloads. 0 for a short one."""
-        pods = sum(len(self._latest[one][1].instances[one]) for one in workloads if one in self._latest)
+        pods = sum(
+            len(self._latest[workload][1].instances[workload]) for workload in workloads if workload in self._latest
+        )
         return min(pods // _PODS_PER_SECOND, _RECENT_SECONDS)
 
     def remember(self, health: Health, requested_at: float) -> None:

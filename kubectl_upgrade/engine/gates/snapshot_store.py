@@ -55,12 +55,12 @@ def encode_snapshot(snapshot: Snapshot) -> str:
 
     def distances(nodes: frozenset[str]) -> list[int]:
         positions = sorted(position[node] for node in nodes if node in position)
-        return [one - before for before, one in pairwise([0, *positions])]
+        return [index - before for before, index in pairwise([0, *positions])]
 
     states = [
-        (subject, one.wanted, one.ready, one.restarting, one.failing, one.api_version, one.last_success)
-        for subject, one in sorted(snapshot.states.items())
-        if one.missing or one.restarting or one.failing or one.api_version
+        (subject, state.wanted, state.ready, state.restarting, state.failing, state.api_version, state.last_success)
+        for subject, state in sorted(snapshot.states.items())
+        if state.missing or state.restarting or state.failing or state.api_version
     ]
     stored = _Stored(
         states=states,
@@ -73,8 +73,12 @@ def encode_snapshot(snapshot: Snapshot) -> str:
         taken=snapshot.taken,
         ready=None if snapshot.ready is None else sorted(snapshot.ready.items()),
         stuck=tuple(sorted(snapshot.stuck)),
-        placements=tuple((one, at.revision, distances(at.nodes)) for one, at in sorted(snapshot.placements.items())),
-        devices=tuple((one, [on.get(node, 0) for node in position]) for one, on in sorted(snapshot.devices.items())),
+        placements=tuple(
+            (subject, at.revision, distances(at.nodes)) for subject, at in sorted(snapshot.placements.items())
+        ),
+        devices=tuple(
+            (device, [on.get(node, 0) for node in position]) for device, on in sorted(snapshot.devices.items())
+        ),
         untainted=tuple(distances(snapshot.untainted)),
         ready_once=tuple(sorted(snapshot.ready_once)),
     )
@@ -86,11 +90,12 @@ def decode_snapshot(text: str) -> Snapshot | None:
     try:
         stored = msgspec.json.decode(unpack(text), type=_Stored)
         nodes = [visible(name) for name in stored.boots]
-        present = {_safe(one): _nodes_at(steps, nodes) for one, steps in stored.present}
+        present = {_safe(subject): _nodes_at(steps, nodes) for subject, steps in stored.present}
         placements = {
-            _safe(one): Placement(revision, _nodes_at(steps, nodes)) for one, revision, steps in stored.placements
+            _safe(subject): Placement(revision, _nodes_at(steps, nodes))
+            for subject, revision, steps in stored.placements
         }
-        devices = {one: dict(zip(nodes, amounts, strict=True)) for one, amounts in stored.devices}
+        devices = {device: dict(zip(nodes, amounts, strict=True)) for device, amounts in stored.devices}
         untainted = _nodes_at(stored.untainted, nodes)
     except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
         return None

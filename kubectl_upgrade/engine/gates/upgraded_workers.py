@@ -47,7 +47,7 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
     batches = run.state(_Batches)
     async with batches.lock:
         run.raise_if_stopped()
-        done = sum(run.history.done_in[str(hop.id_of(one))] for one in _worker_stages(hop))
+        done = sum(run.history.done_in[str(hop.id_of(worker_stage))] for worker_stage in _worker_stages(hop))
         before = batches.done_at_last_check.get(subject)
         is_due = before is None or done >= before + batch
         if not is_due and done < (before or 0) + at_once:
@@ -134,6 +134,8 @@ def _others_follow(run: Run, hop: Hop, stage: Stage, existing: Collection[str]) 
     """Whether the next stage that still has nodes starts without its own pause. `existing` has the Nodes' uids."""
     for later in hop.stages[hop.stages.index(stage) + 1 :]:
         targets = targets_of(run.plan, hop, later)
-        if any(isinstance(one, Managed) or (isinstance(one, Worker) and one.uid in existing) for one in targets):
+        if any(
+            isinstance(target, Managed) or (isinstance(target, Worker) and target.uid in existing) for target in targets
+        ):
             return later.after is None
     return False

@@ -59,8 +59,8 @@ async def require_control_plane_window(run: Run, hop: Hop, stage: Stage) -> None
     sequence = sequence_of(hop, stage, [node.name for node in run.plan.control_planes]) if stage.window else None
     if sequence is None or stage.window is None:
         return
-    nodes = [(one, node.name) for one in sequence.changing for node in targets_of(run.plan, hop, one)]
-    extension = sum([await declared_extension(run, one, name) for one, name in nodes])
+    nodes = [(changing, node.name) for changing in sequence.changing for node in targets_of(run.plan, hop, changing)]
+    extension = sum([await declared_extension(run, changing, name) for changing, name in nodes])
     seconds = sequence.seconds_from(stage) + allowance(
         stage.window, sequence.seconds_from(sequence.stages[0]), extension
     )
@@ -101,7 +101,7 @@ def _expected_seconds(run: Run, hop: Hop, stage: Stage) -> tuple[float, str]:
     """
     alike = [other for other in hop.stages if other.works_on_pool]
     for stages in ([stage], alike):
-        times = [run.history.slowest.get(str(hop.id_of(one)), 0.0) for one in stages]
+        times = [run.history.slowest.get(str(hop.id_of(candidate)), 0.0) for candidate in stages]
         if any(times):
             return max(times), "the time of the slowest node so far"
     return stage.longest_seconds, (

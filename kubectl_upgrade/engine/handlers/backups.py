@@ -75,10 +75,10 @@ async def download_backup(world: World, source: Machine, fence: Fence, version: 
     local.make()
     await fetch(BACKUP_SUMS)
     for name, wanted in local.sums().items():
-        found = await fetch(name)
-        if found != wanted:
+        checksum = await fetch(name)
+        if checksum != wanted:
             raise StepError(
-                f"{source.name}: the downloaded {name} has sha256 {found}, but the node recorded {wanted}",
+                f"{source.name}: the downloaded {name} has sha256 {checksum}, but the node recorded {wanted}",
                 fix="check the node's disk and the backup on it, then run apply again to retry the download",
             )
     local.keep()

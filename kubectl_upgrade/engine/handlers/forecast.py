@@ -56,7 +56,7 @@ def blocks(plan: Plan, forecast: Forecast) -> bool:
 
 
 def _is_waived(plan: Plan, check: Check = disruption_budgets) -> bool:
-    return any(one.check == check.name for one in plan.waivers)
+    return any(waiver.check == check.name for waiver in plan.waivers)
 
 
 def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
@@ -65,7 +65,7 @@ def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
         return
     abort = "run `kubectl upgrade-cp abort` and " if command == "apply" else ""
     lines = "\n".join(forecast.lines(_BLOCKING))
-    effects = [effect for found in forecast.workloads.values() for effect in found if effect.kind == "deadlock"]
+    effects = [effect for group in forecast.workloads.values() for effect in group if effect.kind == "deadlock"]
     remedies = ["make the Pending pods schedulable"]
     if any(effect.pdb for effect in effects):
         remedies.append("relax the PodDisruptionBudget")
@@ -76,7 +76,9 @@ def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
     harm = [f"deadlock on {several(len(forecast.having('deadlock')), 'workload')}"] if effects else []
     if down := forecast.having("outage"):
         harm.append(f"leave {several(len(down), 'workload')} without a Ready replica permanently")
-        remedies.append(f"accept the outage with `apply --ignore-workload {','.join(one.name for one in down)}`")
+        remedies.append(
+            f"accept the outage with `apply --ignore-workload {','.join(workload.name for workload in down)}`"
+        )
     check = drained_webhooks if not down and all(effect.webhook for effect in effects) else disruption_budgets
     raise PreflightError(
         f"drains would {' and '.join(harm)}, so none was started:\n{lines}",

@@ -19,8 +19,8 @@ async def confirm_images(drain: StepCall[Step]) -> None:
     past = drain.past
     if any(past.attempt(later) for later in past.actions_after(drain.planned)):
         return  # an earlier apply has drained the node, and its action may still be running
-    planned = (one for stage in drain.stage_target.hop.stages for one in stage.steps)
-    pull = next((StepCall[PullImages](past, one) for one in planned if isinstance(one.step, PullImages)), None)
+    planned = (step for stage in drain.stage_target.hop.stages for step in stage.steps)
+    pull = next((StepCall[PullImages](past, step) for step in planned if isinstance(step.step, PullImages)), None)
     if pull is None:
         return
     missing, last = await _missing_images(pull), past.attempt(pull.planned)

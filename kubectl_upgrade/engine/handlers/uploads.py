@@ -67,7 +67,7 @@ class Uploader:
         output = await self.act(offer_id, Action(step.NAME, (str(step.version), mode, node.architecture, *words), 900))
         numbers = Tag.LACKS.texts(output.splitlines())
         lacking = [file for number, file in enumerate(offered, 1) if str(number) in numbers]
-        self.progress(f"uploading {several(len(lacking), 'file')}, {sum(one.size for one in lacking) >> 20} MiB")
+        self.progress(f"uploading {several(len(lacking), 'file')}, {sum(file.size for file in lacking) >> 20} MiB")
         for file in lacking:
             if self.stop.reason:
                 raise StoppedError(f"{step_id}: {self.stop.reason}", fix=f"run {self.stop.command} again to continue")
@@ -87,7 +87,7 @@ class Uploader:
     def _packages(self, index: DownloadIndex, node: NodeObject) -> Iterator[tuple[DownloadedFile, str]]:
         """Each file, with the word that tells the node when it does not need it."""
         fetching = (stage for stage in self.hop.stages if stage.steps_of(FetchPackages))
-        if not any(one.name == node.name for stage in fetching for one in targets_of(self.plan, self.hop, stage)):
+        if not any(target.name == node.name for stage in fetching for target in targets_of(self.plan, self.hop, stage)):
             return
         family = FAMILIES[self.target.packages]
         of_node = partial(index.packages, family.file_format, node.architecture)
@@ -142,8 +142,8 @@ async def run_upload(call: StepCall[UploadFiles]) -> None:
 
 def upload_of_hop(call: StepCall[Step]) -> StepCall[UploadFiles] | None:
     """The hop's upload, to be repeated on this call's node."""
-    planned = (one for stage in call.stage_target.hop.stages for one in stage.steps)
-    return next((StepCall(call.past, one) for one in planned if isinstance(one.step, UploadFiles)), None)
+    planned = (step for stage in call.stage_target.hop.stages for step in stage.steps)
+    return next((StepCall(call.past, step) for step in planned if isinstance(step.step, UploadFiles)), None)
 
 
 async def upload_again_after_failure(call: StepCall[Step]) -> None:

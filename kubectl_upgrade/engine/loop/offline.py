@@ -36,12 +36,12 @@ async def finish_in_flight(run: Run, *, known: bool) -> None:
         "the API server is unavailable; this run has fenced the control planes and continues over ssh as far as it can"
     )
     await run_limited(partial(fence_node, run), run.plan.control_planes)
-    found = await _in_flight(run)
-    if found is None:
+    in_flight = await _in_flight(run)
+    if in_flight is None:
         run.note("no action is unfinished; waiting for the API server")
         return
-    for planned in found.actions:
-        past = found.past
+    for planned in in_flight.actions:
+        past = in_flight.past
         run.raise_if_stopped(str(past.stage_target))
         attempt = past.attempt(planned)
         if not known and not _was_started(past, planned):
@@ -72,9 +72,9 @@ async def _in_flight(run: Run) -> _InFlight | None:
     traces = Traces(run.plan, run.fence.run).add(hosts=hosts)
     for stage_target in stage_targets(run.plan):
         if isinstance(stage_target.target, ControlPlane):
-            found = _unfinished(PastActions(run, stage_target, hosts[stage_target.target.name]))
-            if found is not None and traces.phase(stage_target) >= Phase.ADMITTED:
-                return found
+            in_flight = _unfinished(PastActions(run, stage_target, hosts[stage_target.target.name]))
+            if in_flight is not None and traces.phase(stage_target) >= Phase.ADMITTED:
+                return in_flight
     return None
 
 

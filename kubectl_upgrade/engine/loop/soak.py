@@ -26,8 +26,8 @@ async def soak(run: Run, hop: Hop, stage: Stage, seconds: int) -> journal_event.
     """Wait, and record what was exercised; None for a stage without workers. After a stop, the soak starts again."""
     clock, history = run.world.clock, run.history
     upgraded = history.targets_done - history.left
-    workers = (one for one in targets_of(run.plan, hop, stage) if isinstance(one, Worker))
-    nodes = [one.name for one in workers if str(StageTarget(hop, stage, one)) in upgraded]
+    workers = (target for target in targets_of(run.plan, hop, stage) if isinstance(target, Worker))
+    nodes = [worker.name for worker in workers if str(StageTarget(hop, stage, worker)) in upgraded]
     run.note(f"{stage.stage} is done; soaking for {seconds} s")
     pods: set[str] = set()
     count_at, end = clock.monotonic(), clock.monotonic() + seconds
@@ -55,7 +55,7 @@ def describe_soak(soaked: journal_event.Soaked) -> str:
 
 async def _application_pods(run: Run, nodes: Sequence[str]) -> set[str]:
     """The uids of the Ready pods on these nodes, except for DaemonSet pods, static pods and those in kube-system."""
-    found = set()
+    uids = set()
     for name in nodes:
         state = await run.api(partial(run.health.node, name, ()))
         if state is None:
@@ -64,5 +64,5 @@ async def _application_pods(run: Run, nodes: Sequence[str]) -> set[str]:
         for raw in state.pods:
             pod = instance(raw, now)
             if pod and pod.ready and not pod.workload.is_per_node and pod.workload.namespace != "kube-system":
-                found.add(pod.uid)
-    return found
+                uids.add(pod.uid)
+    return uids

@@ -31,7 +31,7 @@ async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> tup
 
 def check_workers_without_uploads(plan: Plan, facts: Facts, drifts: Drifts, *, is_resumed: bool) -> list[str]:
     """Returns warnings. kubeadm also replaces kube-proxy on workers that have joined or changed since `plan`."""
-    unplanned = {*drifts.new, *(one.name for one in drifts.skipped)} - set(plan.excluded_workers)
+    unplanned = {*drifts.new, *(worker.name for worker in drifts.skipped)} - set(plan.excluded_workers)
     names = [node.name for node in facts.workers if node.name in unplanned]
     if not (plan.downloads and names) or leaves_control_planes(plan):
         return []

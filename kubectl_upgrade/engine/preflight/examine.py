@@ -129,7 +129,9 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(_each_once(blocking))}"
         raise PreflightError(message, fix="fix the problems listed above")
     # the remaining blockers only warn: the run's own waits check them
-    results = tuple(replace(one, result="warn") if one.result == "blocker" else one for one in check_results)
+    results = tuple(
+        replace(result, result="warn") if result.result == "blocker" else result for result in check_results
+    )
     skipped = {worker.name: worker for worker in drifts.skipped}
     absent = frozenset(target.uid for target in _skippable(plan) if target.name in skipped)
     notes += [f"{worker.name} {worker.why}: skipped" for worker in drifts.skipped]
@@ -250,9 +252,9 @@ def _require_no_drift(plan: Plan, comparison: Comparison) -> None:
 
 def _require_work_left(plan: Plan, comparison: Comparison) -> None:
     """Raise AlreadyDoneError if the plan changes only workers, and all of them have reached its target since."""
-    changing = (one.target for one in stage_targets(plan) if one.stage.changes_targets)
+    changing = (stage_target.target for stage_target in stage_targets(plan) if stage_target.stage.changes_targets)
     names = {target.name for target in changing if not isinstance(target, WholeCluster)}
-    skipped = {one.name for one in comparison.drifts.skipped}
+    skipped = {worker.name for worker in comparison.drifts.skipped}
     if names and names <= skipped and _are_at_target(plan, comparison.facts, names):
         raise AlreadyDoneError(f"the workers of this plan are already at {plan.cluster.to}; nothing was changed")
 
@@ -354,11 +356,11 @@ def _skippable(plan: Plan) -> Iterator[PoolNode | Managed]:
 def _each_once(blocking: Sequence[CheckResult]) -> list[CheckResult]:
     """Merge blockers that differ only in their node."""
     nodes: dict[tuple[str, Finding], list[str]] = {}
-    for one in blocking:
-        if one.finding:
-            same = nodes.setdefault((one.check, replace(one.finding, node=None)), [])
-            same += filter(None, [one.finding.node])
-    return [CheckResult(check, "blocker", replace(found, node=some_of(on))) for (check, found), on in nodes.items()]
+    for blocker in blocking:
+        if blocker.finding:
+            same = nodes.setdefault((blocker.check, replace(blocker.finding, node=None)), [])
+            same += filter(None, [blocker.finding.node])
+    return [CheckResult(check, "blocker", replace(finding, node=some_of(on))) for (check, finding), on in nodes.items()]
 
 
 def _indented(lines: Sequence[object]) -> str:

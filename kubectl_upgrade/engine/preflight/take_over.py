@@ -96,13 +96,13 @@ def _matching_runs(records: Mapping[str, RunRecord], wanted: str) -> set[str]:
 
 
 def _only_match(records: Mapping[str, RunRecord], wanted: str) -> str:
-    found = _matching_runs(records, wanted)
-    if len(found) != 1:
+    matches = _matching_runs(records, wanted)
+    if len(matches) != 1:
         raise UsageError(
             f"there is no run {wanted[:8]} on this cluster: it has neither the lock nor a fence",
             fix="see `status`; without --take-over, apply starts a new run",
         )
-    return found.pop()
+    return matches.pop()
 
 
 def require_plan_of_lock(held: lock.Holder, plan: Plan) -> None:

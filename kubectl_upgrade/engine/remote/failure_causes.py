@@ -188,8 +188,8 @@ def _advise(error: StepError, broken: Sequence[Machine], crashes: Sequence[Crash
 def _restored_pod(error: StepError, node: Machine) -> str:
     """The note about a static pod that kubeadm has given up on; empty if the action has reported none."""
     lines = Tag.HEALTH.texts(error.output.text.splitlines()) if error.output else []
-    found = parse_health(FactOutput(0, "\n".join(lines)))
-    cause = None if isinstance(found, Unknown) else first_cause(node.name, found)
+    health = parse_health(FactOutput(0, "\n".join(lines)))
+    cause = None if isinstance(health, Unknown) else first_cause(node.name, health)
     if cause is None:
         return ""
     # the fix of the cause would refer to the manifest and the log, which are now those of the previous pod
@@ -202,14 +202,14 @@ def _restored_pod(error: StepError, node: Machine) -> str:
 
 def _take_awaited(error: StepError) -> Awaited | None:
     """What the error, or one that it was raised from, has awaited. It is removed, so that it is explained only once."""
-    found: list[Awaited] = []
+    candidates: list[Awaited] = []
     link: BaseException | None = error
     while link is not None:
         if isinstance(link, StepError) and link.awaited is not None:
-            found.append(link.awaited)
+            candidates.append(link.awaited)
             link.awaited = None
         link = link.__cause__
-    return min(found, key=lambda one: one.is_empty, default=None)
+    return min(candidates, key=lambda awaited: awaited.is_empty, default=None)
 
 
 @asynccontextmanager

@@ -127,23 +127,23 @@ class LoadGuard:
         runner, work = loaded.runner, loaded.action.name
         clock, node = runner.clock, runner.machine.name
         machines = list(dict.fromkeys((runner.machine, *others)))
-        found: dict[str, MemberHealth] = {}
+        health: dict[str, MemberHealth] = {}
         healthy_since, reported = clock.monotonic(), ended
 
         async def missing() -> str | None:
             nonlocal healthy_since, reported
             if reported:
                 runner.raise_if_stopped()
-            found.update(await read_member_health(runner.nodes, clock, machines))
-            problem = found[node].new_problem(loaded.before)
+            health.update(await read_member_health(runner.nodes, clock, machines))
+            problem = health[node].new_problem(loaded.before)
             if problem and not reported:
                 reported = True
                 runner.warn(f"waiting for the node to recover from {work}: {problem}")
-                if found[node].reachable:
+                if health[node].reachable:
                     self.incidents.append(f"after {work}: {problem}")
             if not ended:
                 return problem
-            if problem := problem or found[node].slowdown(loaded.before):
+            if problem := problem or health[node].slowdown(loaded.before):
                 healthy_since = clock.monotonic()
             elif clock.monotonic() - healthy_since < _STABLE_SECONDS:
                 problem = f"it has not stayed healthy for {_STABLE_SECONDS} s"
@@ -158,4 +158,4 @@ class LoadGuard:
             error.fix = f"check the memory, disk and control plane pods of {node}, then run {runner.command} again"
             error.awaited = Awaited(nodes=[node])
             raise
-        return found
+        return health

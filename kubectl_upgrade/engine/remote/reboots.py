@@ -28,7 +28,7 @@ async def wait_for_rebooting(world: World, plan: Plan, steps: Mapping[str, datet
     """
     reboots = plan.steps_of(RebootStep)
     names = {step.NAME for step in reboots}
-    since = {one.target: steps[str(one)] for one in StepId.among(steps) if one.step in names}
+    since = {step_id.target: steps[str(step_id)] for step_id in StepId.among(steps) if step_id.step in names}
     limits = [step.timeout_seconds for step in reboots]
 
     async def wait(target: NodeTarget) -> None:

@@ -84,15 +84,16 @@ class Traces:
         marked = name in self.labelled or (name in journal.adopted and name not in self.units)
         # a node that was cordoned before its drain does not get the run's annotation
         drained = name not in self.schedulable and any(
-            isinstance(one.step, DrainNode) and str(stage_target.id_of(one)) in journal.steps_done for one in started
+            isinstance(planned.step, DrainNode) and str(stage_target.id_of(planned)) in journal.steps_done
+            for planned in started
         )
         evidence = Evidence(
             prepares_ahead=stage.prepare_ahead,
             started=bool(started) or subject in journal.targets_begun or (marked and not stage.is_non_disruptive),
             health_recorded=self.health_records.get(name) == subject,
-            step_in_turn=any(one in stage.steps_in_turn for one in started),
+            step_in_turn=any(planned in stage.steps_in_turn for planned in started),
             cordoned=drained or (name in self.cordoned and not stage.is_non_disruptive),
-            disruptive_action=any(self.is_disruptive_action(stage_target, one.step) for one in started),
+            disruptive_action=any(self.is_disruptive_action(stage_target, planned.step) for planned in started),
             incomplete=name in self.unreadable and not self.journal_is_complete,
             done=subject in journal.targets_done,
         )
@@ -103,10 +104,10 @@ class Traces:
         own = self._stages_by_node[name]
         started = (
             index
-            for index, one in enumerate(own)
-            if str(one) in self.journal.targets_begun
-            or self.health_records.get(name) == str(one)
-            or self.started_steps(one)
+            for index, stage_target in enumerate(own)
+            if str(stage_target) in self.journal.targets_begun
+            or self.health_records.get(name) == str(stage_target)
+            or self.started_steps(stage_target)
         )
         phases = map(self.phase, own[max(started, default=0) :])
         return next((phase for phase in phases if phase < Phase.DONE), Phase.DONE if own else Phase.UNTOUCHED)
@@ -130,11 +131,11 @@ class Traces:
 
     @cached_property
     def _stages_by_node(self) -> Mapping[str, list[StageTarget]]:
-        found = defaultdict(list)
-        for one in stage_targets(self.plan):
-            if not one.stage.is_non_disruptive:
-                found[one.target.name].append(one)
-        return found
+        by_node = defaultdict(list)
+        for stage_target in stage_targets(self.plan):
+            if not stage_target.stage.is_non_disruptive:
+                by_node[stage_target.target.name].append(stage_target)
+        return by_node
 
 
 async def read_phase(run: Run, stage_target: StageTarget) -> Phase:
@@ -161,12 +162,12 @@ def disrupted_since(run: Run, name: str, *, also_if_done: bool = False) -> datet
     """When the run began a disruptive action on a node that it has not finished, according to the journal."""
     traces, history = Traces.of(run), run.history
     began = (
-        history.steps_begun.get(str(one.id_of(planned)))
-        for one in stage_targets(run.plan)
-        if one.target.name == name
-        and (also_if_done or str(one) not in history.targets_done or str(one) in history.left)
-        for planned in one.stage.steps
-        if traces.is_disruptive_action(one, planned.step)
+        history.steps_begun.get(str(stage_target.id_of(planned)))
+        for stage_target in stage_targets(run.plan)
+        if stage_target.target.name == name
+        and (also_if_done or str(stage_target) not in history.targets_done or str(stage_target) in history.left)
+        for planned in stage_target.stage.steps
+        if traces.is_disruptive_action(stage_target, planned.step)
     )
     return min(filter(None, began), default=None)
 

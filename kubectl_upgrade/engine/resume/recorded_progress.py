@@ -30,7 +30,9 @@ def finished_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
     walked = list(stage_targets(plan))
     traces = Traces(plan, run).add(facts.nodes, facts.hosts)
     with_units = [
-        index for index, one in enumerate(walked) if one.target.name in traces.units and traces.started_steps(one)
+        index
+        for index, stage_target in enumerate(walked)
+        if stage_target.target.name in traces.units and traces.started_steps(stage_target)
     ]
     last = _last_started(walked, traces.cordoned, _last_reached(traces, walked, with_units))
     if last < 0:
@@ -68,7 +70,7 @@ def _last_reached(traces: Traces, walked: Sequence[StageTarget], with_units: Seq
     hop, stage, _ = walked[with_units[-1]]
     if overlapped_step(hop, stage) is None:
         return with_units[-1]
-    first = next(index for index, one in enumerate(walked) if one.hop is hop and one.stage is stage)
+    first = next(index for index, target in enumerate(walked) if target.hop is hop and target.stage is stage)
     admitted = (index for index in with_units if index >= first and traces.phase(walked[index]) >= Phase.ADMITTED)
     return max(admitted, default=first - 1)
 
@@ -101,9 +103,11 @@ def steps_by_units(plan: Plan, run: str, hosts: Mapping[str, Maybe[HostFacts]]) 
 def awaiting_turn(traces: Traces) -> frozenset[str]:
     """The control planes (`hop/stage/target`) that may have prepared ahead, but have not passed their gate."""
     ahead = (
-        one for one in stage_targets(traces.plan) if one.stage.prepare_ahead and isinstance(one.target, ControlPlane)
+        stage_target
+        for stage_target in stage_targets(traces.plan)
+        if stage_target.stage.prepare_ahead and isinstance(stage_target.target, ControlPlane)
     )
-    return frozenset(str(one) for one in ahead if traces.phase(one) <= Phase.PREPARED)
+    return frozenset(str(stage_target) for stage_target in ahead if traces.phase(stage_target) <= Phase.PREPARED)
 
 
 def changed_and_visited(plan: Plan, run: str, facts: Facts) -> tuple[frozenset[str], frozenset[str]]:

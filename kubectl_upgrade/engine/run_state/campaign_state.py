@@ -92,11 +92,11 @@ class CampaignState:
         invalid one counts as no campaign.
         """
         try:
-            found = msgspec.json.decode(text, type=CampaignState)
+            state = msgspec.json.decode(text, type=CampaignState)
         except msgspec.DecodeError:
             return None
-        valid = NAME.fullmatch(found.name) and (not found.needs_approval or _APPROVAL.fullmatch(found.approval))
-        return found if valid else None
+        valid = NAME.fullmatch(state.name) and (not state.needs_approval or _APPROVAL.fullmatch(state.approval))
+        return state if valid else None
 
     def resumed(self, campaign: Campaign) -> CampaignState:
         """The state once a client of the campaign continues the run. Raises the recorded stop unless it is approved."""

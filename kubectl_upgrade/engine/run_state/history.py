@@ -266,13 +266,13 @@ class JournalState:
 
     def nodes_visited(self) -> frozenset[str]:
         """Names of all targets that the run has started, even if only in a non-disruptive stage."""
-        return frozenset(TargetId.parse(one).target for one in self.targets_begun) | self.adopted | self.visited
+        return frozenset(TargetId.parse(text).target for text in self.targets_begun) | self.adopted | self.visited
 
     def nodes_done(self, plan: Plan) -> frozenset[str]:
         """Names of the targets that the run has changed, without workers that left the cluster meanwhile."""
         non_disruptive = non_disruptive_stages(plan)
         done = map(TargetId.parse, self.targets_done - self.left)
-        return frozenset(one.target for one in done if one.stage_id not in non_disruptive)
+        return frozenset(target_id.target for target_id in done if target_id.stage_id not in non_disruptive)
 
     def count_done(self, targets: frozenset[str]) -> int:
         """How many of these `hop/stage/target` are done, without workers that have left the cluster."""
@@ -282,14 +282,16 @@ class JournalState:
         """Names of nodes that the run has started to change, in this hop or in any. Stages that are non-disruptive
         or only wait do not count. Adopted nodes always count, because their stage is unknown.
         """
-        unchanging = {one.id_of(stage) for one in plan.hops for stage in one.stages if not stage.changes_targets}
+        unchanging = {
+            each_hop.id_of(stage) for each_hop in plan.hops for stage in each_hop.stages if not stage.changes_targets
+        }
         begun = map(TargetId.parse, self.targets_begun) if hop is None else self.begun_in(hop)
-        return frozenset(one.target for one in begun if one.stage_id not in unchanging) | self.adopted
+        return frozenset(target_id.target for target_id in begun if target_id.stage_id not in unchanging) | self.adopted
 
     def begun_in(self, hop: Hop) -> frozenset[TargetId]:
         """The hop's targets that were started."""
         version = str(hop.to)
-        return frozenset(one for one in map(TargetId.parse, self.targets_begun) if one.hop == version)
+        return frozenset(target_id for target_id in map(TargetId.parse, self.targets_begun) if target_id.hop == version)
 
     def has_step(self, step_id: str) -> bool:
         """Whether the step has started, whatever its result."""

@@ -52,11 +52,11 @@ class LastApply:
     def decode(text: str) -> LastApply | None:
         """None if the text is missing or invalid. Operators copy its values into commands."""
         try:
-            found = msgspec.json.decode(text, type=LastApply)
+            last = msgspec.json.decode(text, type=LastApply)
         except msgspec.DecodeError:
             return None
-        values = filter(None, (found.command.digest, found.command.pause_after, *found.command.only))
-        return found if all(map(_VALUE.fullmatch, values)) else None
+        values = filter(None, (last.command.digest, last.command.pause_after, *last.command.only))
+        return last if all(map(_VALUE.fullmatch, values)) else None
 
 
 def state_of_stop(error: UpgradeError) -> Literal["waiting", "paused", "failed"]:

@@ -119,11 +119,11 @@ class Claim:
             **_last_apply_annotation(self.last_apply),
         }
 
-    def campaign_annotation(self, found: CampaignState | None) -> dict[str, str]:
+    def campaign_annotation(self, recorded: CampaignState | None) -> dict[str, str]:
         """The campaign's state once this claim holds the lock. Raises a recorded stop that is not approved."""
         if self.campaign is not None:
-            return {_CAMPAIGN: (found or CampaignState(name=self.campaign.name)).resumed(self.campaign).encode()}
-        return {_CAMPAIGN: found.continued_manually().encode()} if found is not None and not self.aborting else {}
+            return {_CAMPAIGN: (recorded or CampaignState(name=self.campaign.name)).resumed(self.campaign).encode()}
+        return {_CAMPAIGN: recorded.continued_manually().encode()} if recorded is not None and not self.aborting else {}
 
     def lease(self) -> Json:
         """The Lease. It has no renewTime, because the lock never expires."""
@@ -135,10 +135,10 @@ class Claim:
             "spec": {"holderIdentity": self.who},
         }
 
-    def holds(self, found: Holder) -> bool:
+    def holds(self, held: Holder) -> bool:
         """Does exactly this claim hold the lock?"""
         mine = (self.fence.run, self.fence.epoch, hash_nonce(self.nonce))
-        return (found.run, found.epoch, found.nonce_hash) == mine
+        return (held.run, held.epoch, held.nonce_hash) == mine
 
 
 def _last_apply_annotation(last_apply: LastApply | None) -> dict[str, str]:
@@ -155,12 +155,12 @@ def owner(nonce: str) -> str:
     return hash_nonce(nonce)[:_OWNER_DIGITS]
 
 
-def locked_error(found: Holder) -> LockedError:
+def locked_error(held: Holder) -> LockedError:
     """The error for every client except the lock's holder."""
     return LockedError(
-        f"the cluster is locked by {found}",
+        f"the cluster is locked by {held}",
         fix="wait until that run has ended. If its operator cannot finish it, apply the same plan with "
-        f"`--take-over {found.run[:8]}`, which locks that operator's client out",
+        f"`--take-over {held.run[:8]}`, which locks that operator's client out",
     )
 
 
@@ -197,57 +197,57 @@ async def take(cluster: Cluster, claim: Claim, *, create: bool) -> Holder:
     another plan. In a campaign, a pause or a failure that is not approved is raised.
     """
     for _ in range(_TRIES):
-        found = await holder(cluster)
+        held = await holder(cluster)
         try:
-            if found is None and not create:
+            if held is None and not create:
                 raise LockedError(
                     f"run {claim.fence.run[:8]} was ended elsewhere a moment ago",
                     fix="run apply again: it checks the cluster again",
                     resumable=True,
                 )
-            if found is None:
+            if held is None:
                 return _parse_holder(await cluster.create(LOCK_COLLECTION, claim.lease()))
-            if found.run == claim.fence.run and found.plan not in {claim.plan, _UNKNOWN}:
-                raise another_plan(found.run, found.plan, claim.plan)
-            if claim.campaign and found.campaign and found.campaign.name != claim.campaign.name:
-                raise locked_error(found)
-            if claim.holds(found):
-                return await _resume(cluster, claim, found)
-            if found.run != claim.fence.run or found.epoch >= claim.fence.epoch:
-                raise locked_error(found)
-            annotations = claim.annotations | claim.campaign_annotation(found.campaign)
-            return await _patch(cluster, found, annotations, claim.who)
+            if held.run == claim.fence.run and held.plan not in {claim.plan, _UNKNOWN}:
+                raise another_plan(held.run, held.plan, claim.plan)
+            if claim.campaign and held.campaign and held.campaign.name != claim.campaign.name:
+                raise locked_error(held)
+            if claim.holds(held):
+                return await _resume(cluster, claim, held)
+            if held.run != claim.fence.run or held.epoch >= claim.fence.epoch:
+                raise locked_error(held)
+            annotations = claim.annotations | claim.campaign_annotation(held.campaign)
+            return await _patch(cluster, held, annotations, claim.who)
         except ConflictError:
             continue  # somebody else has changed the lock: read it again
     raise LockedError("the lock Lease kube-system/upgrade-cp keeps changing", fix="run apply again", resumable=True)
 
 
-async def _resume(cluster: Cluster, claim: Claim, found: Holder) -> Holder:
+async def _resume(cluster: Cluster, claim: Claim, held: Holder) -> Holder:
     """Update a lock that this claim already holds."""
     annotations: dict[str, str] = {}
-    if claim.last_apply and claim.last_apply.for_lock() != found.last_apply:
+    if claim.last_apply and claim.last_apply.for_lock() != held.last_apply:
         annotations |= _last_apply_annotation(claim.last_apply)
-    if not claim.campaign and found.campaign and found.campaign.state != "manual":
-        annotations |= claim.campaign_annotation(found.campaign)
-    return await _patch(cluster, found, annotations) if annotations else found
+    if not claim.campaign and held.campaign and held.campaign.state != "manual":
+        annotations |= claim.campaign_annotation(held.campaign)
+    return await _patch(cluster, held, annotations) if annotations else held
 
 
 async def require(cluster: Cluster, fence: Fence) -> Holder:
     """Raise LockedError unless this run still holds the lock with this epoch."""
-    found = await holder(cluster)
-    if found is None:
+    held = await holder(cluster)
+    if held is None:
         raise LockedError(
             "the lock of this run is gone: someone deleted Lease kube-system/upgrade-cp",
             fix="run apply again: it checks the cluster, then creates the lock again",
             resumable=True,
         )
-    _require_holder(found, fence)
-    return found
+    _require_holder(held, fence)
+    return held
 
 
-def _require_holder(found: Holder, fence: Fence) -> None:
-    if (found.run, found.epoch, found.nonce_hash[:_OWNER_DIGITS]) != (fence.run, fence.epoch, fence.owner):
-        raise LockedError(f"the lock was taken over by {found}", fix="let that client finish the run")
+def _require_holder(held: Holder, fence: Fence) -> None:
+    if (held.run, held.epoch, held.nonce_hash[:_OWNER_DIGITS]) != (fence.run, fence.epoch, fence.owner):
+        raise LockedError(f"the lock was taken over by {held}", fix="let that client finish the run")
 
 
 async def note_step(cluster: Cluster, fence: Fence, step: str, progress: Progress) -> None:
@@ -265,7 +265,7 @@ async def note_pause(cluster: Cluster, fence: Fence, subject: str, campaign: Cam
     is part of the same patch: if the client were killed between two patches, the next one would pass the pause.
     """
     state = {_CAMPAIGN: campaign.encode()} if campaign is not None else {}
-    await _note(cluster, fence, lambda found: {_PAUSED: ",".join(dict.fromkeys((*found.paused, subject))), **state})
+    await _note(cluster, fence, lambda held: {_PAUSED: ",".join(dict.fromkeys((*held.paused, subject))), **state})
 
 
 async def note_campaign(cluster: Cluster, fence: Fence, campaign: CampaignState) -> None:
@@ -279,9 +279,9 @@ async def note_ending(cluster: Cluster, fence: Fence, how: str) -> None:
     An abort takes the run from its campaign in the same patch.
     """
 
-    def annotate(found: Holder) -> dict[str, str]:
-        if how == "aborted" and found.campaign is not None:
-            return {_ENDING: how, _CAMPAIGN: found.campaign.continued_manually().encode()}
+    def annotate(held: Holder) -> dict[str, str]:
+        if how == "aborted" and held.campaign is not None:
+            return {_ENDING: how, _CAMPAIGN: held.campaign.continued_manually().encode()}
         return {_ENDING: how}
 
     await _note(cluster, fence, annotate)

@@ -110,10 +110,10 @@ class Measurements:
             delayed=event.reads.get("delayed", 0) + event.writes.get("delayed", 0),
         )
         for kind, figures in zip(KINDS, (event.reads, event.writes), strict=True):
-            for one in figures["outages"]:
-                since = datetime.fromisoformat(one["since"])
-                outage = Outage(kind=kind, since=since, seconds=one["seconds"], failed=one["failed"])
-                self._outages[kind, one["since"]] = outage
+            for recorded in figures["outages"]:
+                since = datetime.fromisoformat(recorded["since"])
+                outage = Outage(kind=kind, since=since, seconds=recorded["seconds"], failed=recorded["failed"])
+                self._outages[kind, recorded["since"]] = outage
 
     @property
     def totals(self) -> list[journal_event.Availability]:
@@ -131,18 +131,18 @@ class Measurements:
     @property
     def unmeasured(self) -> list[Unmeasured]:
         """The periods without figures, from the run's first step until its last or until it was aborted."""
-        found = [part for since, until in self._gaps() for part in self._split(since, until)]
+        periods = [part for since, until in self._gaps() for part in self._split(since, until)]
         for total in self.totals:
-            found += (_unmeasured(period, "client suspended") for period in total.suspended)
-            found += (_unmeasured(period, "login failed") for period in total.without_login)
-        return sorted(found, key=lambda one: one.since)
+            periods += (_unmeasured(period, "client suspended") for period in total.suspended)
+            periods += (_unmeasured(period, "login failed") for period in total.without_login)
+        return sorted(periods, key=lambda period: period.since)
 
     def _gaps(self) -> Iterator[tuple[datetime, datetime]]:
         starts = [datetime.fromisoformat(total.run_began) for total in self.totals if total.run_began]
         covered = min([*starts, self._first] if self._first else starts, default=None)
         if covered is None or self._last is None:
             return
-        for since, until in [*((one.since, one.until) for one in self.measured), (self._last, self._last)]:
+        for since, until in [*((period.since, period.until) for period in self.measured), (self._last, self._last)]:
             if (since - covered).total_seconds() > DELAY_SECONDS:
                 yield covered, since
             covered = max(covered, until)
@@ -152,7 +152,7 @@ class Measurements:
         parts: list[tuple[datetime, Reason]] = [(since, "another client")]
         periods = self.measured
         for apply in self._applies:
-            measured = next((one for one in periods if apply.began <= one.since <= apply.ended), None)
+            measured = next((period for period in periods if apply.began <= period.since <= apply.ended), None)
             last = apply is self._applies[-1]
             reason = _NO_PROBE
             if not apply.closed and (apply.probing or measured is None):
@@ -160,7 +160,7 @@ class Measurements:
             parts.append((measured.since if measured else apply.began, reason))
             if not last:
                 parts.append((apply.ended, "between applies" if apply.closed else "client interrupted"))
-        changes = [one for number, one in enumerate(parts) if not number or one[1] != parts[number - 1][1]]
+        changes = [part for number, part in enumerate(parts) if not number or part[1] != parts[number - 1][1]]
         for (begin, reason), (end, _) in pairwise([*changes, (until, _NO_PROBE)]):
             seconds = (min(end, until) - max(begin, since)).total_seconds()
             if seconds > 0:

@@ -150,7 +150,7 @@ async def run_limited(do: Callable[[T], Awaitable[object]], items: Iterable[T], 
     """Call `do` for each item, in order. All items are tried, even after a failure; then the first error is raised."""
     slots = asyncio.Semaphore(at_once)
 
-    async def one(item: T) -> None:
+    async def do_and_release(item: T) -> None:
         try:
             await do(item)
         finally:
@@ -160,7 +160,7 @@ async def run_limited(do: Callable[[T], Awaitable[object]], items: Iterable[T], 
     try:
         for item in items:
             await slots.acquire()
-            tasks.append(asyncio.create_task(one(item)))
+            tasks.append(asyncio.create_task(do_and_release(item)))
         ended = await asyncio.gather(*tasks, return_exceptions=True)
     except asyncio.CancelledError:
         for task in tasks:

@@ -21,8 +21,8 @@ _LIFETIME_SECONDS = 300
 async def sandbox_image(run: Run, node: NodeTarget) -> Maybe[str]:
     """The image of the node's test pods."""
     host = (await probe_hosts(run.world.nodes, [machine(node)], ("pod-test",)))[node.name]
-    found = host.pod_test if isinstance(host, HostFacts) else host
-    return found.image if isinstance(found, PodTest) else found
+    pod_test = host.pod_test if isinstance(host, HostFacts) else host
+    return pod_test.image if isinstance(pod_test, PodTest) else pod_test
 
 
 @asynccontextmanager

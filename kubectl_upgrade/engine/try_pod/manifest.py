@@ -21,7 +21,7 @@ def pod_name(short_run_id: str, node: str, pulls_for: str = "") -> str:
 def blocking_taints(node: Json) -> list[Json]:
     """The taints that keep the test pod off this Node unless they were there before the run."""
     taints = node.get("spec", {}).get("taints") or ()
-    return [one for one in taints if one["effect"] != "PreferNoSchedule" and one["key"] not in HARMLESS_TAINTS]
+    return [taint for taint in taints if taint["effect"] != "PreferNoSchedule" and taint["key"] not in HARMLESS_TAINTS]
 
 
 def taint_name(taint: Json) -> str:
@@ -82,7 +82,7 @@ def pod_manifest(  # noqa: PLR0913 - everything that differs between test pods
             },
             "tolerations": [
                 *({"key": key, "operator": "Exists"} for key in HARMLESS_TAINTS),
-                *({"key": one["key"], "operator": "Exists", "effect": one["effect"]} for one in tolerated),
+                *({"key": taint["key"], "operator": "Exists", "effect": taint["effect"]} for taint in tolerated),
             ],
             # if the client is killed, the kubelet stops the pod
             "activeDeadlineSeconds": lifetime_seconds,

@@ -42,25 +42,27 @@ _START_SECONDS = 180
 async def check_earlier_baselines(run: Run, workers: Sequence[StageTarget]) -> None:
     """Read the baselines of earlier applies, and repeat those that failed: the cause may have been repaired since."""
     starts, history = run.state(PodStarts).by_node, run.history
-    begun = (one for one in workers if str(one) in history.targets_begun or str(one) in history.targets_done)
-    earlier = [one for one in begun if one.target.name not in starts and str(one) not in history.left]
+    begun = (
+        worker for worker in workers if str(worker) in history.targets_begun or str(worker) in history.targets_done
+    )
+    earlier = [worker for worker in begun if worker.target.name not in starts and str(worker) not in history.left]
     if not earlier:
         return
     run.note(f"reading the test pod's baseline on {several(len(earlier), 'worker')}")
-    machines = [machine(one.target) for one in earlier if isinstance(one.target, Worker)]
+    machines = [machine(worker.target) for worker in earlier if isinstance(worker.target, Worker)]
     for name, host in (await probe_hosts(run.world.nodes, machines, ("pod-test",))).items():
         if not isinstance(host, HostFacts) or not isinstance(host.pod_test, PodTest):
             starts[name] = PodStart("untested")
         elif host.pod_test.baseline is not None and not host.pod_test.baseline.network_error:
             starts[name] = PodStart("started")
-    failed = [one for one in earlier if one.target.name not in starts]
+    failed = [worker for worker in earlier if worker.target.name not in starts]
     await run_limited(partial(take_baseline, run), failed, earlier[0].stage.at_once or PARALLEL)
 
 
 async def take_baseline(run: Run, worker: StageTarget) -> None:
     """Run take-pod-baseline on a worker, even if that step is done. If it cannot run, the result stays as it was."""
     run.raise_if_stopped()
-    planned = next(one for one in worker.stage.steps if isinstance(one.step, TakePodBaseline))
+    planned = next(step for step in worker.stage.steps if isinstance(step.step, TakePodBaseline))
     call = StepCall[TakePodBaseline](PastActions(run, worker), planned)
 
     async def work() -> StepResult:

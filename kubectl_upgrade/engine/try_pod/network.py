@@ -18,14 +18,14 @@ _QUOTED = 3
 
 def without_network(starts: Mapping[str, PodStart], network: Maybe[PodNetwork], names: Iterable[str]) -> dict[str, str]:
     """The nodes whose network pods are not Ready, unless a test pod has a network there anyway; with the evidence."""
-    found: dict[str, str] = {}
+    evidence: dict[str, str] = {}
     if isinstance(network, Unknown):
-        return found
+        return evidence
     for name in names:
         start, faults = starts.get(name, PodStart("untested")), "; ".join(network.faults_on(name))
         if faults and not start.has_network and start.result != "full":
-            found[name] = f"{faults}, and a test pod {start.network_error}" if start.network_error else faults
-    return found
+            evidence[name] = f"{faults}, and a test pod {start.network_error}" if start.network_error else faults
+    return evidence
 
 
 def network_warnings(starts: Mapping[str, PodStart], network: Maybe[PodNetwork]) -> Iterator[str]:

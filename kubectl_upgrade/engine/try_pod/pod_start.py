@@ -60,7 +60,7 @@ async def read_start(scheduling: PodScheduling, namespace: str, node_error: str)
     except ApiError:
         return PodStart("untested")
     status = pod.get("status", {})
-    states = [one.get("state") or {} for one in status.get("containerStatuses") or ()]
+    states = [container.get("state") or {} for container in status.get("containerStatuses") or ()]
     if any("running" in state for state in states):
         return PodStart("started")
     if status.get("phase") == "Failed":  # the kubelet has not admitted it

@@ -89,7 +89,7 @@ async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
         return  # a partial upgrade would be worse than continuing
     starts = run.state(PodStarts).by_node
     targets = {target.name: StageTarget(hop, stage, target) for target in targets_of(run.plan, hop, stage)}
-    workers = {name: one for name, one in targets.items() if isinstance(one.target, Worker)}
+    workers = {name: target for name, target in targets.items() if isinstance(target.target, Worker)}
     await check_earlier_baselines(run, list(workers.values()))
     # The pods of an only worker move to a control plane node, which has no baseline.
     if len(workers) > 1 and all(name in starts and starts[name].has_network for name in workers):
@@ -120,7 +120,7 @@ def _failed(starts: Mapping[str, PodStart]) -> list[str]:
 
 def _is_drained(plan: Plan, name: str) -> bool:
     return any(
-        one.name == name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for one in targets
+        target.name == name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for target in targets
     )
 
 
@@ -150,7 +150,7 @@ async def _test_the_rest(receivers: _Receivers, targets: Mapping[str, StageTarge
 
     async def test(name: str) -> None:
         # a node outside the plan may be able to start pods
-        if any(one in starts or one not in targets for one in receivers.usable()):
+        if any(node in starts or node not in targets for node in receivers.usable()):
             return
         run.raise_if_stopped()
         target = targets[name].target

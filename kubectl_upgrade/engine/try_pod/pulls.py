@@ -162,7 +162,7 @@ def _judge(pod: Json) -> _Pull | None:
     status = pod.get("status", {})
     if status.get("phase") == "Failed":
         return _Pull("inconclusive", visible(f"the kubelet has rejected the test pod: {status.get('reason')}"))
-    states = {one.get("name"): one.get("state") for one in status.get("containerStatuses") or ()}
+    states = {container.get("name"): container.get("state") for container in status.get("containerStatuses") or ()}
     state = states.get(CONTAINER) or {}
     if "running" in state or "terminated" in state:
         return _Pull("pulled")

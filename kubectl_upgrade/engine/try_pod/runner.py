@@ -58,8 +58,8 @@ class PodTestRunner:
 
         If the client is interrupted, the pod is kept, because the action continues on the node.
         """
-        found = await self._read_node()
-        baseline = found.baseline if isinstance(found, PodTest) and isinstance(step, TryPod) else None
+        test_facts = await self._read_node()
+        baseline = test_facts.baseline if isinstance(test_facts, PodTest) and isinstance(step, TryPod) else None
         namespace = baseline.namespace if baseline else await self.scheduling.choose_namespace()
         try:
             if self.last is not None and self.last.state == "running":
@@ -67,9 +67,9 @@ class PodTestRunner:
                 if isinstance(step, TakePodBaseline):
                     await self._report_start(output, namespace)
             elif isinstance(step, TryPod):
-                output = await self._try_pod(step, action, found)
+                output = await self._try_pod(step, action, test_facts)
             else:
-                output = await self._take_baseline(action, found, namespace)
+                output = await self._take_baseline(action, test_facts, namespace)
         except StepError as error:
             if rejection := await self.scheduling.kubelet_rejection(namespace):
                 error.add_note(f"the kubelet has rejected the pod: {visible(rejection)}")
@@ -78,11 +78,11 @@ class PodTestRunner:
         await self.scheduling.delete(namespace)
         return output
 
-    async def _take_baseline(self, action: Action, found: Maybe[PodTest], namespace: str) -> str:
-        if isinstance(found, Unknown):
-            return await self._skip_baseline(action, found.reason, PodStart("untested"))
+    async def _take_baseline(self, action: Action, test_facts: Maybe[PodTest], namespace: str) -> str:
+        if isinstance(test_facts, Unknown):
+            return await self._skip_baseline(action, test_facts.reason, PodStart("untested"))
         taints = blocking_taints(await self.scheduling.read_node())
-        manifest = self._manifest(action, found, namespace, taints)
+        manifest = self._manifest(action, test_facts, namespace, taints)
         try:
             uid = await self.scheduling.schedule(manifest, BASELINE_SCHEDULING_SECONDS)
         except NoPodError as error:
@@ -99,8 +99,8 @@ class PodTestRunner:
         if Tag.TRIED.texts(lines) and not Tag.NOT_TRIED.texts(lines):
             self.on_start(PodStart("started", has_network=True))
         elif Tag.TRIED.texts(lines):
-            found = await self._read_node()
-            baseline = found.baseline if isinstance(found, PodTest) else None
+            test_facts = await self._read_node()
+            baseline = test_facts.baseline if isinstance(test_facts, PodTest) else None
             self.on_start(PodStart("started", network_error=baseline.network_error if baseline else "has no network"))
         else:
             self.on_start(await read_start(self.scheduling, namespace, "; ".join(Tag.NOT_TRIED.texts(lines))))
@@ -110,10 +110,10 @@ class PodTestRunner:
         self.warn(f"warning: try-pod will skip the workers on which no test pod can start: {visible(why)}")
         return await self._act(action, "skipped", *_words(why))
 
-    async def _try_pod(self, step: TryPod, action: Action, found: Maybe[PodTest]) -> str:
-        if isinstance(found, Unknown):
-            return await self._act(action, "skipped", *_words(found.reason))
-        baseline = found.baseline
+    async def _try_pod(self, step: TryPod, action: Action, test_facts: Maybe[PodTest]) -> str:
+        if isinstance(test_facts, Unknown):
+            return await self._act(action, "skipped", *_words(test_facts.reason))
+        baseline = test_facts.baseline
         if baseline is None:
             return await self._act(action, "skipped")  # the action knows why
         tolerated = [
@@ -121,7 +121,7 @@ class PodTestRunner:
             for taint in blocking_taints(await self.scheduling.read_node())
             if baseline.taints is None or taint_id(taint) in baseline.taints or taint["key"] in self.earlier_taints
         ]
-        manifest = self._manifest(action, found, baseline.namespace, tolerated)
+        manifest = self._manifest(action, test_facts, baseline.namespace, tolerated)
         try:
             uid = await self.scheduling.schedule(manifest, step.timeout_seconds)
         except NoPodError as error:
@@ -148,12 +148,12 @@ class PodTestRunner:
         outputs = await retry_ssh(self.scheduling.clock, lambda: self.nodes.probe(self.machine, ("pod-test",)))
         return pod_test(outputs["pod-test"])
 
-    def _manifest(self, action: Action, found: PodTest, namespace: str, tolerated: Sequence[Json]) -> Json:
+    def _manifest(self, action: Action, test_facts: PodTest, namespace: str, tolerated: Sequence[Json]) -> Json:
         return pod_manifest(
             short_run_id=self.scheduling.short_run_id,
             node=self.machine.name,
             namespace=namespace,
-            image=found.image,
+            image=test_facts.image,
             tolerated=tolerated,
             lifetime_seconds=action.limit_seconds,
         )

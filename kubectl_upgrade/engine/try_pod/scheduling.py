@@ -137,8 +137,8 @@ class PodScheduling:
         # the API server writes 1000 as 1k
         slots = int(allocatable.replace("k", "000").replace("M", "000000"))
         on_node = f"spec.nodeName={self.node},{UNFINISHED}"
-        found = await self._unless_refused(lambda: self.cluster.list("/api/v1/pods", fields=on_node))
-        pods = [pod for pod in found if not is_test_pod(pod)]
+        all_pods = await self._unless_refused(lambda: self.cluster.list("/api/v1/pods", fields=on_node))
+        pods = [pod for pod in all_pods if not is_test_pod(pod)]
         competes = any(must_move(pod) or _priority(pod) < _priority(admitted) for pod in pods)
         nearly_full = slots > 0 and slots - len(pods) < _FREE_SLOTS
         if competes and nearly_full:

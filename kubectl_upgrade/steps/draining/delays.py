@@ -27,19 +27,19 @@ def expected_delays(pods: Sequence[Json], matchers: Maybe[Sequence[PdbMatcher]],
 
 def pods_by_budget(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict[PdbMatcher, list[MovingPod]]:
     """Map each PodDisruptionBudget to the pods that it selects."""
-    found: dict[PdbMatcher, list[MovingPod]] = {}
+    selected: dict[PdbMatcher, list[MovingPod]] = {}
     grouped = by_namespace(matchers)
     for pod in pods:
         near = grouped.get(pod["metadata"]["namespace"], [])
         moving = moving_pod(pod, near)
         for matcher in near:
             if matcher.budget.name in moving.budgets:
-                found.setdefault(replace(matcher, budget=matcher.budget.over(moving)), []).append(moving)
-    return found
+                selected.setdefault(replace(matcher, budget=matcher.budget.over(moving)), []).append(moving)
+    return selected
 
 
-def _budgets(found: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
-    for matcher, pods in found.items():
+def _budgets(selected: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
+    for matcher, pods in selected.items():
         budget = matcher.budget
         twice = [str(pod) for pod in pods if len(pod.budgets) > 1]
         if twice:

@@ -89,8 +89,8 @@ class Refusals:
 
         path = f"/api/v1/namespaces/{namespace}/pods"
         listed = self.context.cluster.list_mapped(path, describe, labels=matcher.labels)
-        found = await unless_forbidden(listed, f"list pods in {namespace}")
-        not_ready = [] if isinstance(found, Unknown) else sorted(found)
+        described = await unless_forbidden(listed, f"list pods in {namespace}")
+        not_ready = [] if isinstance(described, Unknown) else sorted(described)
         awaited += (pod for _, pod in not_ready)
         return [text for text, _ in not_ready]
 

@@ -116,14 +116,14 @@ class Surge:
         labels = match_labels(deployment["spec"]["selector"])
         path = collection("/api/v1", "pods", deployment["metadata"]["namespace"])
         new = [
-            one
-            for one in await self.context.cluster.list(path, labels=labels)
-            if surged_deployment(self.context, one) == name
-            and not is_ready(one)
-            and not one["metadata"].get("deletionTimestamp")
+            candidate
+            for candidate in await self.context.cluster.list(path, labels=labels)
+            if surged_deployment(self.context, candidate) == name
+            and not is_ready(candidate)
+            and not candidate["metadata"].get("deletionTimestamp")
         ]
-        self.awaited[pod["metadata"]["uid"]] = [AwaitedPod.of(one) for one in new]
-        causes = [f"{one['metadata']['name']}: {reason_of(one)}" for one in new]
+        self.awaited[pod["metadata"]["uid"]] = [AwaitedPod.of(new_pod) for new_pod in new]
+        causes = [f"{new_pod['metadata']['name']}: {reason_of(new_pod)}" for new_pod in new]
         causes += map(reason_and_message, _conditions(deployment, "ReplicaFailure"))
         if self.falls_back and is_ready(pod) and await self._lacks_capacity(name, deployment, new):
             return await self._give_up(name, pod, f"there is no capacity for a second pod ({causes[0]})")
@@ -134,7 +134,7 @@ class Surge:
 
     async def _lacks_capacity(self, name: str, deployment: Json, new: Sequence[Json]) -> bool:
         """Whether no node or no ResourceQuota has room for the new pod."""
-        if pending := next((one for one in map(replica, new) if one and one.unschedulable), None):
+        if pending := next((pod for pod in map(replica, new) if pod and pod.unschedulable), None):
             return not await self.context.replicas.may_get_node(self.context.node.name, pending)
         if not any(_conditions(deployment, "ReplicaFailure")):
             self._rejected_since.pop(name, None)
@@ -200,9 +200,9 @@ async def _restore_template(context: StepContext, name: str, value: str | None) 
 
 def surged_deployment(context: StepContext, pod: Json) -> str:
     """`namespace/name` of the pod's Deployment if the plan lists it in `surge`, otherwise empty."""
-    found = replica(pod) if context.surge else None
-    listed = found is not None and found.workload.kind == DEPLOYMENT and found.workload.name in context.surge
-    return found.workload.name if found and listed else ""
+    instance = replica(pod) if context.surge else None
+    listed = instance is not None and instance.workload.kind == DEPLOYMENT and instance.workload.name in context.surge
+    return instance.workload.name if instance and listed else ""
 
 
 def accept_downtime(name: str) -> str:
@@ -238,7 +238,7 @@ def _cannot_start(pod: Json) -> bool:
     """Whether the pod has a node, but a container there is waiting for an image, a volume or a sandbox."""
     status = pod.get("status", {})
     containers = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
-    active = any("running" in one.get("state", {}) or one.get("restartCount") for one in containers)
+    active = any("running" in container.get("state", {}) or container.get("restartCount") for container in containers)
     return bool(pod["spec"].get("nodeName")) and not active
 
 
@@ -251,4 +251,6 @@ def _may_take_over(deployment: Json) -> bool:
 
 
 def _conditions(deployment: Json, kind: str) -> Iterator[Json]:
-    return (one for one in deployment.get("status", {}).get("conditions") or () if one["type"] == kind)
+    return (
+        condition for condition in deployment.get("status", {}).get("conditions") or () if condition["type"] == kind
+    )

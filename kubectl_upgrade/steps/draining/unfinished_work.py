@@ -110,8 +110,8 @@ class UnfinishedWork:
         now, cached = self.context.clock.monotonic(), self._controllers.get(pod.workload)
         is_held = any(other.workload == pod.workload for other in self._held)
         if cached is None or now - cached[0] >= (_CACHE_SECONDS if is_held else _POLL_SECONDS / 2):
-            found = await read_controller(self.context.cluster, pod.kind, pod.namespace, pod.owner)
-            cached = self._controllers[pod.workload] = now, found
+            controller = await read_controller(self.context.cluster, pod.kind, pod.namespace, pod.owner)
+            cached = self._controllers[pod.workload] = now, controller
         return cached[1]
 
     def _report_eviction(self, pod: MovingPod, hold: Hold, why: str) -> None:

@@ -43,14 +43,14 @@ async def wait_for(part: DrainPart, what: str, limit: WaitLimit, every_seconds: 
         if pause > every_seconds:
             await clock.sleep(pause - every_seconds)
         try:
-            found = await part.round()
+            remaining = await part.round()
         except AccessError as error:
-            found = error.message
+            remaining = error.message
         gap, polled_at = min(clock.monotonic() - polled_at, _LONGEST_GAP_SECONDS), clock.monotonic()
         limit.count(gap, part.missing(), behind_own_node=part.is_behind_own_node())
-        if found and not limit.is_at_cap and await limit.has_expired(part.declared_seconds):
-            raise StepError(f"timed out after {limit.waited:.0f} s waiting for {what}: {found}")
-        return found
+        if remaining and not limit.is_at_cap and await limit.has_expired(part.declared_seconds):
+            raise StepError(f"timed out after {limit.waited:.0f} s waiting for {what}: {remaining}")
+        return remaining
 
     # The list of pods is a consistent read, and a pod that is gone never comes back with the same UID.
     await part.context.until(what, limit.cap_seconds, left, every_seconds=every_seconds, conclusive=True)

@@ -46,4 +46,4 @@ def destination_of(machine: Machine, setting: str) -> str:
 
 
 def _filled(pattern: str, machine: Machine) -> str:
-    return re.sub(r"\{(name|address)\}", lambda found: getattr(machine, found[1]), pattern)
+    return re.sub(r"\{(name|address)\}", lambda match: getattr(machine, match[1]), pattern)
