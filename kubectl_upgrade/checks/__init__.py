@@ -208,22 +208,22 @@ def run_checks(facts: Facts, context: CheckContext, waived: Collection[str] = ()
         if not check.concerns(context):
             continue
         checked_facts = facts if check.all_nodes else planned
-        found = [_sanitized(finding) for finding in check.judge(checked_facts, context)]
-        missing = [_sanitized(finding) for finding in _missing_facts(check, checked_facts, found)]
+        findings = [_sanitized(finding) for finding in check.judge(checked_facts, context)]
+        missing = [_sanitized(finding) for finding in _missing_facts(check, checked_facts, findings)]
         accepted = name in waived and not check.mandatory
-        check_results += [CheckResult(name, _result(check, finding, waived=accepted), finding) for finding in found]
+        check_results += [CheckResult(name, _result(check, finding, waived=accepted), finding) for finding in findings]
         check_results += [CheckResult(name, "unknown", finding) for finding in missing]
-        if not found and not missing:
+        if not findings and not missing:
             check_results.append(CheckResult(name, "pass"))
     return tuple(check_results)
 
 
-def _missing_facts(check: Check, facts: Facts, found: Sequence[Finding]) -> Iterator[Finding]:
+def _missing_facts(check: Check, facts: Facts, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Report the facts that the check needs but that could not be read, unless it has a finding there already."""
-    if not found:
+    if not findings:
         for name in check.reads:
             yield from _unreadable(name, getattr(facts, name))
-    reported = {finding.node for finding in found}
+    reported = {finding.node for finding in findings}
     for node, host in facts.hosts.items():
         if node in reported or not check.on_nodes:
             continue

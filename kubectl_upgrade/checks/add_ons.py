@@ -33,18 +33,22 @@ def add_ons(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if facts.running_images.needed:
             yield Finding(Level.INFO, f"add-ons are not judged: {facts.running_images.reason}")
         return
-    found: dict[tuple[AddOn, str], dict[str, None]] = {}
+    workloads_by_release: dict[tuple[AddOn, str], dict[str, None]] = {}
     for running in facts.running_images:
         if known := recognise(running.image, running.workload):
-            found.setdefault(known, {})[running.workload] = None
-    for (add_on, line), workloads in found.items():
+            workloads_by_release.setdefault(known, {})[running.workload] = None
+    for (add_on, line), workloads in workloads_by_release.items():
         yield from _judge(add_on, line, list(workloads), context)
 
 
 def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckContext) -> Iterator[Finding]:
     what = f"{add_on.name} {line}".rstrip() + f" ({some_of(workloads)})"
     # a release that the table lacks supports no newer Kubernetes than the next one does
-    later = (one for one in add_on.releases if line and natural_sort_key(one.line) >= natural_sort_key(line))
+    later = (
+        candidate
+        for candidate in add_on.releases
+        if line and natural_sort_key(candidate.line) >= natural_sort_key(line)
+    )
     release = next(later, None)
     if release and release.line != line and context.target.minor <= _minor(release.up_to):
         release = None
@@ -59,8 +63,8 @@ def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckCon
         message = (
             f"{what}{which} lists Kubernetes up to v{release.up_to} as tested or supported, not {context.target.line}"
         )
-        newer = [one for one in add_on.releases if _minor(one.up_to) >= context.target.minor]
-        oldest = min(newer, key=lambda one: natural_sort_key(one.line), default=None)
+        newer = [candidate for candidate in add_on.releases if _minor(candidate.up_to) >= context.target.minor]
+        oldest = min(newer, key=lambda candidate: natural_sort_key(candidate.line), default=None)
         to = f"{oldest.line} or later" if oldest else f"a release that supports {context.target.line}"
         when = ", between two hops if necessary (hook before-hop)" if context.intermediate_versions else " first"
         yield Finding(Level.WARN, message, fix=f"upgrade it to {to}{when}; {release.source}")

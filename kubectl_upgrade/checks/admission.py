@@ -48,18 +48,20 @@ def _grouped_by_result(admission: Admission) -> list[list[DryRun]]:
 
 
 def _finding(same: Sequence[DryRun], admission: Admission) -> Finding:
-    one = same[0]
+    dry_run = same[0]
     acts = some_of([dry_run.act for dry_run in same], len(same))
-    if one.outcome in _BLOCKING_OUTCOMES:
+    if dry_run.outcome in _BLOCKING_OUTCOMES:
         errors = sorted({dry_run.kubeadm_error for dry_run in same} - {""})
         intermediate_versions = f" (kubeadm would fail with {', '.join(errors)})" if errors else ""
-        return Finding(Level.BLOCKER, f"{_refusal(one)} to {acts}{intermediate_versions}: {one.said}", fix=_fix(same))
-    if one.outcome == "untried":
-        message = f"{one.by} does not support dry runs, so it is unknown whether it allows the upgrade to {acts}"
+        return Finding(
+            Level.BLOCKER, f"{_refusal(dry_run)} to {acts}{intermediate_versions}: {dry_run.said}", fix=_fix(same)
+        )
+    if dry_run.outcome == "untried":
+        message = f"{dry_run.by} does not support dry runs, so it is unknown whether it allows the upgrade to {acts}"
         return Finding(
             Level.INFO, message, fix="if the webhook has no side effects, set its sideEffects to None or NoneOnDryRun"
         )
-    if one.outcome == "forbidden":
+    if dry_run.outcome == "forbidden":
         among = some_of(admission.configurations, 4) or "webhooks"
         permissions = ", ".join(dict.fromkeys(dry_run.right for dry_run in same))
         message = (
@@ -69,31 +71,31 @@ def _finding(same: Sequence[DryRun], admission: Admission) -> Finding:
         return Finding(
             Level.INFO, message, fix="to run this check, plan as cluster-admin, which is the role that kubeadm uses"
         )
-    message = f"a dry run to {acts} failed for an unknown reason: {one.said}"
+    message = f"a dry run to {acts} failed for an unknown reason: {dry_run.said}"
     return Finding(Level.WARN, message, fix="try the request manually: kubectl apply --dry-run=server")
 
 
-def _refusal(one: DryRun) -> str:
-    if one.outcome == "broken":
-        return f"{one.by} is required but unavailable, which blocks the request"
-    if one.outcome == "silent":
+def _refusal(dry_run: DryRun) -> str:
+    if dry_run.outcome == "broken":
+        return f"{dry_run.by} is required but unavailable, which blocks the request"
+    if dry_run.outcome == "silent":
         return "the API server timed out on a dry run"
-    return f"{one.by} denies the request"
+    return f"{dry_run.by} denies the request"
 
 
 def _fix(same: Sequence[DryRun]) -> str:
-    one = same[0]
-    if one.by == "PodSecurity":
+    dry_run = same[0]
+    if dry_run.by == "PodSecurity":
         return "label the namespace kube-system pod-security.kubernetes.io/enforce=privileged until the upgrade is done"
-    if one.outcome == "silent":
+    if dry_run.outcome == "silent":
         return "find the admission webhook that the API server is waiting for, and fix its service"
-    if one.by.startswith("webhook"):
+    if dry_run.by.startswith("webhook"):
         namespaced = all(dry_run.namespaced for dry_run in same)
         exclude = "exclude kube-system in its namespaceSelector" if namespaced else "exclude this request in its rules"
-        if one.outcome == "broken":
+        if dry_run.outcome == "broken":
             return f"fix its service, or {exclude}; failurePolicy Ignore would admit all requests unchecked meanwhile"
         return f"{exclude}, or correct its rules"
-    if one.by.startswith("quota"):
+    if dry_run.by.startswith("quota"):
         return "raise the quota in kube-system until the upgrade is done: kubectl -n kube-system edit resourcequota"
     return "change the policy, or exclude kube-system from it"
 
@@ -110,14 +112,14 @@ def webhooks_at_start(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if isinstance(facts.admission, Unknown):
         return  # `webhooks` reports it
     first = [
-        one
+        created
         for rules in rules_between(facts.kubeadm_config.kubernetes_version, context.target)
-        for one in rules.created_first
+        for created in rules.created_first
     ]
     for webhook in facts.admission.required:
-        decided = [one for one in first if webhook.decides(one.resource)]
+        decided = [created for created in first if webhook.decides(created.resource)]
         if decided:
-            resources = " and ".join(one.resource.partition(".")[0] for one in decided)
+            resources = " and ".join(created.resource.partition(".")[0] for created in decided)
             yield Finding(
                 Level.WARN if webhook.conditional else Level.BLOCKER,
                 f"{webhook.name} may reject {resources}, which a new API server must create before it becomes ready",

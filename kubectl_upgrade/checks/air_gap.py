@@ -67,7 +67,9 @@ def _excluded_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _missing_images(facts: Facts, context: CheckContext, index: DownloadIndex) -> Iterator[Finding]:
     versions, config = (*context.intermediate_versions, context.target), facts.kubeadm_config
-    images = {image for one in versions for image in needed_images(config, one, index.image_tags.get(str(one)))}
+    images = {
+        image for version in versions for image in needed_images(config, version, index.image_tags.get(str(version)))
+    }
     # pinned images do not change, and pull-images verifies that the nodes have them
     pinned = (f"/coredns:{config.dns_image_tag}", f"/etcd:{config.etcd_image_tag}")
     images = {image for image in images if not image.endswith(pinned)}
@@ -80,8 +82,8 @@ def _missing_images(facts: Facts, context: CheckContext, index: DownloadIndex) -
 
 
 def _ignores_pins(runtime: str) -> bool:
-    found = re.match(r"containerd://v?1\.(\d+)\.(\d+)", runtime)
-    return found is not None and (int(found[1]) not in _PINS_SINCE or int(found[2]) < _PINS_SINCE[int(found[1])])
+    match = re.match(r"containerd://v?1\.(\d+)\.(\d+)", runtime)
+    return match is not None and (int(match[1]) not in _PINS_SINCE or int(match[2]) < _PINS_SINCE[int(match[1])])
 
 
 @Check(
@@ -101,20 +103,20 @@ def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Fin
     yield from _verifying_kubelets(facts, context)
     if isinstance(facts.pod_images, Unknown):
         return
-    if always := [one.image for one in facts.pod_images if one.of_kubeadm and one.always_pulled]:
+    if always := [use.image for use in facts.pod_images if use.of_kubeadm and use.always_pulled]:
         message = f"kubeadm's components have imagePullPolicy: Always, which ignores uploaded images: {some_of(always)}"
         yield Finding(Level.BLOCKER, message, fix="set imagePullPolicy: IfNotPresent in their manifests and patches")
     if not context.drained(facts.nodes):
         return
-    applications = [one for one in facts.pod_images if not one.of_kubeadm]
-    if always := [one.image for one in applications if one.always_pulled]:
+    applications = [use for use in facts.pod_images if not use.of_kubeadm]
+    if always := [use.image for use in applications if use.always_pulled]:
         message = f"evicted pods with imagePullPolicy: Always need a registry for {some_of(always)}"
         yield Finding(Level.WARN, message, fix="unless the nodes can reach it, set imagePullPolicy: IfNotPresent")
     if facts.downloads:  # a resumed run may have no directory
         index = facts.downloads.index
-        dns = (one for one in facts.pod_images if one.of_kubeadm and "/coredns:" in one.image)
-        applications += (one for one in dns if not all(index.image(one.image, to.architecture) for to in facts.linux))
-    lacking = {one.image: one.missing_on for one in applications}
+        dns = (use for use in facts.pod_images if use.of_kubeadm and "/coredns:" in use.image)
+        applications += (use for use in dns if not all(index.image(use.image, to.architecture) for to in facts.linux))
+    lacking = {use.image: use.missing_on for use in applications}
     if missing := [f"{image} (not on {some_of(nodes)})" for image, nodes in lacking.items() if nodes]:
         message = f"a drain may move pods to nodes that do not list their images: {some_of(missing)}"
         fix = "unless the nodes can pull them, import them there with `ctr --namespace k8s.io images import FILE`"

@@ -259,14 +259,14 @@ _LONGEST_VALUE = 700
 def diff_of(differences: Sequence[Difference]) -> tuple[str, ...]:
     """Format the current values and those that kubeadm would write, like `kubectl diff`."""
     lines: list[str] = []
-    for one in differences:
+    for difference in differences:
         # Strip the name of the object. A part of a manifest, such as `mount /etc/ssl`, has no such prefix.
-        name = one.what if " " in one.what else one.what.split("/", 2)[-1]
-        by = f"  # {one.by}" if one.by else ""
-        now, later = shortened_change(one.now or "", one.later or "")
-        if one.now is not None:
+        name = difference.what if " " in difference.what else difference.what.split("/", 2)[-1]
+        by = f"  # {difference.by}" if difference.by else ""
+        now, later = shortened_change(difference.now or "", difference.later or "")
+        if difference.now is not None:
             lines.append(f"- {name}: {_within_a_line(now)}{by}")
-        if one.later is not None:
+        if difference.later is not None:
             lines.append(f"+ {name}: {_within_a_line(later)}")
     return tuple(dict.fromkeys(lines))
 

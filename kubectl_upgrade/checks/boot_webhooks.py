@@ -42,9 +42,9 @@ def webhooks_at_boot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     has_proxy = any(daemon.is_proxy for daemon in facts.network.daemons)
     for webhook in facts.admission.at_boot:
-        found = [*_on_control_planes(webhook, facts, context, has_proxy=has_proxy), *_on_own_node(webhook, facts)]
-        if found:
-            yield _finding(webhook, [one for one in found if one.is_certain] or found)
+        deadlocks = [*_on_control_planes(webhook, facts, context, has_proxy=has_proxy), *_on_own_node(webhook, facts)]
+        if deadlocks:
+            yield _finding(webhook, [deadlock for deadlock in deadlocks if deadlock.is_certain] or deadlocks)
 
 
 def _on_control_planes(
@@ -84,7 +84,7 @@ def _on_own_node(webhook: BootWebhook, facts: Facts) -> Iterator[_Deadlock]:
 
 
 def _finding(webhook: BootWebhook, deadlocks: Sequence[_Deadlock]) -> Finding:
-    nodes, first = some_of(list(dict.fromkeys(one.node for one in deadlocks))), deadlocks[0]
+    nodes, first = some_of(list(dict.fromkeys(deadlock.node for deadlock in deadlocks))), deadlocks[0]
     (ignore,) = policy_patches([(webhook.configuration, webhook.name)], "Ignore")
     return Finding(
         Level.BLOCKER if first.is_certain else Level.WARN,

@@ -45,9 +45,9 @@ def certificates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     external_cas = {"etcd/ca"} if facts.kubeadm_config.etcd == "external" else set()
     yield from _expiring_cas(known)
     yield from _kubelet_serving(known)
-    for name, found in known.items():
-        yield from _kubelet(name, found)
-        yield from _not_renewed(name, found, external_cas)
+    for name, pki in known.items():
+        yield from _kubelet(name, pki)
+        yield from _not_renewed(name, pki, external_cas)
     validity = facts.kubeadm_config.certificate_seconds
     yield from _expiring(known, external_cas, 0 if context.renews_certificates else _DAY)
     if context.renews_certificates:
@@ -63,9 +63,9 @@ def certificates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 def _expiring_cas(known: Mapping[str, Certificates]) -> Iterator[Finding]:
     """Report expiring CAs, with one finding for all control planes that share a CA."""
     ends: dict[tuple[str, int], list[str]] = {}
-    now = max((found.now for found in known.values()), default=0)
-    for node, found in known.items():
-        for authority in found.authorities:
+    now = max((pki.now for pki in known.values()), default=0)
+    for node, pki in known.items():
+        for authority in pki.authorities:
             ends.setdefault((authority.name, authority.ends), []).append(node)
     for (name, end), nodes in sorted(ends.items()):
         if end - now < _SOON:
@@ -82,9 +82,9 @@ def _kubelet_serving(known: Mapping[str, Certificates]) -> Iterator[Finding]:
     (https://github.com/kubernetes/kubernetes/issues/99418). Only clients that verify it are affected.
     """
     ends = {
-        node: found.serving_ends
-        for node, found in known.items()
-        if found.serving_ends is not None and found.serving_ends - found.now < _SOON
+        node: pki.serving_ends
+        for node, pki in known.items()
+        if pki.serving_ends is not None and pki.serving_ends - pki.now < _SOON
     }
     if ends:
         yield finding_on(
@@ -97,11 +97,11 @@ def _kubelet_serving(known: Mapping[str, Certificates]) -> Iterator[Finding]:
         )
 
 
-def _kubelet(node: str, found: Certificates) -> Iterator[Finding]:
-    for certificate in found.certificates:
-        left = certificate.ends - found.now
+def _kubelet(node: str, pki: Certificates) -> Iterator[Finding]:
+    for certificate in pki.certificates:
+        left = certificate.ends - pki.now
         if certificate.name == _STARTS_WITH:
-            yield from _embedded(node, certificate, found)
+            yield from _embedded(node, certificate, pki)
         elif not certificate.authority and left <= _OVERDUE * (certificate.ends - certificate.begins):
             yield Finding(
                 Level.BLOCKER if left < _DAY else Level.WARN,
@@ -112,15 +112,15 @@ def _kubelet(node: str, found: Certificates) -> Iterator[Finding]:
             )
 
 
-def _embedded(node: str, certificate: Certificate, found: Certificates) -> Iterator[Finding]:
+def _embedded(node: str, certificate: Certificate, pki: Certificates) -> Iterator[Finding]:
     """Neither kubeadm nor the kubelet renews a certificate that is embedded in kubelet.conf. Another tool may renew
     short-lived ones, so these are only reported in the last tenth of their lifetime.
     """
-    left = certificate.ends - found.now
+    left = certificate.ends - pki.now
     overdue = _OVERDUE * (certificate.ends - certificate.begins)
     if left >= min(_SOON, overdue):
         return
-    if any(other.name == "kubelet" and other.ends - found.now >= _DAY for other in found.certificates):
+    if any(other.name == "kubelet" and other.ends - pki.now >= _DAY for other in pki.certificates):
         fix = (
             "in /etc/kubernetes/kubelet.conf, replace client-certificate-data and client-key-data with "
             f"`client-certificate: {_CURRENT}` and `client-key: {_CURRENT}`"
@@ -141,10 +141,10 @@ def _embedded(node: str, certificate: Certificate, found: Certificates) -> Itera
     )
 
 
-def _not_renewed(node: str, found: Certificates, external_cas: Iterable[str]) -> Iterator[Finding]:
+def _not_renewed(node: str, pki: Certificates, external_cas: Iterable[str]) -> Iterator[Finding]:
     """Certificates that kubeadm cannot renew, because the CA key is not on the node."""
     expiring = [
-        c for c in _signed(found) if not _kubeadm_renews(c, found, external_cas) and _DAY <= c.ends - found.now < _SOON
+        c for c in _signed(pki) if not _kubeadm_renews(c, pki, external_cas) and _DAY <= c.ends - pki.now < _SOON
     ]
     if expiring:
         yield Finding(
@@ -157,10 +157,10 @@ def _not_renewed(node: str, found: Certificates, external_cas: Iterable[str]) ->
 
 def _expiring(known: Mapping[str, Certificates], external_cas: Iterable[str], within: int) -> Iterator[Finding]:
     """Report certificates that have expired or expire within `within` seconds: kubeadm may need them first."""
-    for node, found in known.items():
-        expiring = [certificate for certificate in _signed(found) if certificate.ends - found.now < within]
+    for node, pki in known.items():
+        expiring = [certificate for certificate in _signed(pki) if certificate.ends - pki.now < within]
         if expiring:
-            own = all(_kubeadm_renews(certificate, found, external_cas) for certificate in expiring)
+            own = all(_kubeadm_renews(certificate, pki, external_cas) for certificate in expiring)
             yield Finding(
                 Level.BLOCKER,
                 f"{_listed(expiring)}, before this plan can renew it",
@@ -174,11 +174,11 @@ def _renewed_by_plan(
 ) -> Iterator[Finding]:
     """List the expiry dates of the certificates that the plan renews. Nodes with the same dates share a finding."""
     alike: dict[tuple[str, ...], list[str]] = {}
-    for node, found in known.items():
-        renewed = sorted((c.name, _date(c.ends)) for c in _signed(found) if _kubeadm_renews(c, found, external_cas))
+    for node, pki in known.items():
+        renewed = sorted((c.name, _date(c.ends)) for c in _signed(pki) if _kubeadm_renews(c, pki, external_cas))
         if renewed:
             alike.setdefault(tuple(f"- {name}: {day}" for name, day in renewed), []).append(node)
-        elif found.authorities:
+        elif pki.authorities:
             message = "kubeadm cannot renew any certificate on this node, because none of the CA keys is on the node"
             yield Finding(Level.BLOCKER, message, node, "renew them on the machine that has the CA keys")
     for lines, nodes in alike.items():
@@ -196,11 +196,9 @@ def _expiring_soon(known: Mapping[str, Certificates], external_cas: Iterable[str
     """Report certificates that expire soon, in one finding for all nodes. `who` says what renews them."""
     expiring = {
         node: [
-            c.ends
-            for c in _signed(found)
-            if _kubeadm_renews(c, found, external_cas) and _DAY <= c.ends - found.now < _SOON
+            c.ends for c in _signed(pki) if _kubeadm_renews(c, pki, external_cas) and _DAY <= c.ends - pki.now < _SOON
         ]
-        for node, found in known.items()
+        for node, pki in known.items()
     }
     nodes = [node for node, ends in expiring.items() if ends]
     if nodes:
@@ -213,11 +211,9 @@ def _shortened(known: Mapping[str, Certificates], external_cas: Iterable[str], v
     """Report certificates whose validity a renewal would shorten, in one finding for all nodes."""
     longer = {
         node: [
-            c.ends
-            for c in _signed(found)
-            if _kubeadm_renews(c, found, external_cas) and c.ends > found.now + validity + _DAY
+            c.ends for c in _signed(pki) if _kubeadm_renews(c, pki, external_cas) and c.ends > pki.now + validity + _DAY
         ]
-        for node, found in known.items()
+        for node, pki in known.items()
     }
     nodes = [node for node, ends in longer.items() if ends]
     if nodes:
@@ -232,13 +228,13 @@ def _shortened(known: Mapping[str, Certificates], external_cas: Iterable[str], v
         )
 
 
-def _signed(found: Certificates) -> list[Certificate]:
-    return [certificate for certificate in found.certificates if certificate.authority]
+def _signed(pki: Certificates) -> list[Certificate]:
+    return [certificate for certificate in pki.certificates if certificate.authority]
 
 
-def _kubeadm_renews(certificate: Certificate, found: Certificates, external_cas: Iterable[str]) -> bool:
+def _kubeadm_renews(certificate: Certificate, pki: Certificates, external_cas: Iterable[str]) -> bool:
     """Whether kubeadm renews it: all that it can sign, except client certificates for an external etcd."""
-    keys = {authority.name for authority in found.authorities if authority.key}
+    keys = {authority.name for authority in pki.authorities if authority.key}
     return certificate.authority in keys and certificate.authority not in external_cas
 
 

@@ -113,8 +113,10 @@ def _cri_dockerd(facts: Facts, target: Version, rule: CriDockerdRule, since: Ver
     """Only an upgrade that turns the feature on, or that locks its gate, changes anything for a node."""
     config = facts.kubeadm_config
     is_off = any(given.component == "kube-apiserver" and rule.gate in given.off for given in config.given)
-    locking = (one for one in rules_between(since, target) if any(it.gate == rule.gate for it in one.locked_gates))
-    locked = next((Version.parse(f"{one.minor}.0") for one in locking), None)
+    locking = (
+        rules for rules in rules_between(since, target) if any(it.gate == rule.gate for it in rules.locked_gates)
+    )
+    locked = next((Version.parse(f"{rules.minor}.0") for rules in locking), None)
     if is_off and locked is None:
         return
     docker = (node for node in facts.linux if node.runtime.startswith("docker://"))
@@ -149,8 +151,8 @@ def runtime_findings(nodes: Sequence[NodeObject], rules: Rules, planned: str) ->
         changes = is_exact(planned) and containerd_version(node.runtime) and not _refusal(node.runtime, rules)
         runtimes.setdefault(f"containerd://{planned}" if changes else node.runtime, []).append(node.name)
     for runtime, names in runtimes.items():
-        if found := _refusal(runtime, rules) or _unsuitable(runtime, rules):
-            yield finding_on(names, *found)
+        if problem := _refusal(runtime, rules) or _unsuitable(runtime, rules):
+            yield finding_on(names, *problem)
 
 
 def _refusal(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:

@@ -29,11 +29,11 @@ def containerd_nodes(facts: Facts) -> Iterator[tuple[NodeObject, Containerd]]:
 
 def _grouped(findings: Iterable[tuple[NodeObject, Iterable[Finding]]]) -> Iterator[Finding]:
     alike = defaultdict[Finding, list[str]](list)
-    for node, found in findings:
-        for finding in found:
+    for node, node_findings in findings:
+        for finding in node_findings:
             alike[finding].append(node.name)
-    for one, names in alike.items():
-        yield replace(finding_on(names, one.level, one.message, one.fix), waivable=one.waivable)
+    for shared, names in alike.items():
+        yield replace(finding_on(names, shared.level, shared.message, shared.fix), waivable=shared.waivable)
 
 
 @Check(
@@ -52,38 +52,44 @@ def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]
     queries the repositories before anything changes.
     """
     wanted, nodes = context.containerd, list(containerd_nodes(facts))
-    found = list(_grouped((node, _unavailable(one, wanted)) for node, one in nodes if not one.is_at(wanted)))
-    yield from found
-    checksums = {one.checksum for _, one in nodes} - {""}
+    findings = list(
+        _grouped((node, _unavailable(containerd, wanted)) for node, containerd in nodes if not containerd.is_at(wanted))
+    )
+    yield from findings
+    checksums = {containerd.checksum for _, containerd in nodes} - {""}
     if len(checksums) > len({node.labels.get("kubernetes.io/arch") for node in facts.nodes}):
         message = f"nodes with the same architecture report different checksums for containerd {wanted}"
         fix = "compare their mirrors; if you waive this check, every node accepts each of the checksums"
         yield Finding(Level.BLOCKER, message, fix=fix)
-    if not found and not is_exact(wanted):
-        offers = sorted({one for _, host in nodes for one in host.offered if one.startswith(f"{wanted}.")})
+    if not findings and not is_exact(wanted):
+        offers = sorted({version for _, host in nodes for version in host.offered if version.startswith(f"{wanted}.")})
         message = f"the nodes have no patch version of containerd {wanted} in common: {some_of(offers) or 'none found'}"
         fix = "refresh their package lists, or plan for some workers at a time with --select"
         yield Finding(Level.BLOCKER, message, fix=fix, waivable=False)
 
 
-def _unavailable(found: Containerd, wanted: str) -> Iterator[Finding]:
-    obstacles = ("it is not run by containerd.service",) if found.version == "none" else found.obstacles
+def _unavailable(containerd: Containerd, wanted: str) -> Iterator[Finding]:
+    obstacles = ("it is not run by containerd.service",) if containerd.version == "none" else containerd.obstacles
     if obstacles:
         message = f"containerd cannot be replaced: {'; '.join(obstacles)}"
         yield Finding(Level.BLOCKER, message, fix=_BY_HAND, waivable=False)
-    elif found.download_error:
-        message = f"the tarball of containerd {wanted} is not available: {found.download_error}"
+    elif containerd.download_error:
+        message = f"the tarball of containerd {wanted} is not available: {containerd.download_error}"
         fix = "check the version, or name a mirror in the setting containerdUrl or in /etc/upgrade-cp/containerd"
         yield Finding(Level.BLOCKER, message, fix=fix, waivable=False)
-    elif not found.offered and not is_exact(wanted):
-        why = f"the package lists lack {found.package}" if found.package else "containerd was installed from a tarball"
+    elif not containerd.offered and not is_exact(wanted):
+        why = (
+            f"the package lists lack {containerd.package}"
+            if containerd.package
+            else "containerd was installed from a tarball"
+        )
         message = f"{why}, so the newest patch version of {wanted} is not known"
         yield Finding(Level.BLOCKER, message, fix=f"name one: --containerd {wanted}.PATCH", waivable=False)
-    elif found.package and not found.offered:
-        message = f"the package lists lack {found.package}, so it is not known whether {wanted} is available"
+    elif containerd.package and not containerd.offered:
+        message = f"the package lists lack {containerd.package}, so it is not known whether {wanted} is available"
         yield Finding(Level.WARN, message, fix="`kubectl upgrade-cp prepare PLAN` queries the repositories")
-    elif found.package and not any(f"{one}.".startswith(f"{wanted}.") for one in found.offered):
-        message = f"the package lists have no {found.package} {wanted}, only {some_of(found.offered, 8)}"
+    elif containerd.package and not any(f"{version}.".startswith(f"{wanted}.") for version in containerd.offered):
+        message = f"the package lists have no {containerd.package} {wanted}, only {some_of(containerd.offered, 8)}"
         fix = (
             "choose one of those, or refresh the lists if they are outdated. If the distribution has no such version, "
             "publish the package in your own repository, or switch by hand to Docker's package containerd.io or to "
@@ -108,22 +114,22 @@ def containerd_removals(facts: Facts, context: CheckContext) -> Iterator[Finding
     installs containerd 2.
     """
     moves = context.containerd.startswith("2.")
-    yield from _grouped((node, _removals(one, moves=moves)) for node, one in containerd_nodes(facts))
+    yield from _grouped((node, _removals(containerd, moves=moves)) for node, containerd in containerd_nodes(facts))
 
 
-def _removals(found: Containerd, *, moves: bool) -> Iterator[Finding]:
+def _removals(containerd: Containerd, *, moves: bool) -> Iterator[Finding]:
     level = Level.BLOCKER if moves else Level.WARN
-    for setting in found.removed:
+    for setting in containerd.removed:
         yield Finding(level, setting.problem, fix=setting.fix, waivable=not moves)
-    for image in found.schema1_images:
+    for image in containerd.schema1_images:
         message = f"a container uses the Schema 1 image {image}, which containerd 2 cannot pull"
         yield Finding(level, message, fix="rebuild the image, or push it again with a current client")
-    if found.v1alpha2_used:
-        message = f"a client used CRI v1alpha2 on {found.v1alpha2_used}, which containerd 2 has removed"
+    if containerd.v1alpha2_used:
+        message = f"a client used CRI v1alpha2 on {containerd.v1alpha2_used}, which containerd 2 has removed"
         yield Finding(Level.WARN, message, fix="update the monitoring and security tools that use containerd's socket")
     if moves:
-        for what in found.unread:
-            yield Finding(Level.INFO, f"containerd {found.version} does not report {what}")
+        for what in containerd.unread:
+            yield Finding(Level.INFO, f"containerd {containerd.version} does not report {what}")
 
 
 @Check(
@@ -146,9 +152,11 @@ def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if not is_exact(context.containerd):
         return
     wanted = Version.parse(context.containerd)
-    with_docker = {node.name for node, one in containerd_nodes(facts) if one.docker}
+    with_docker = {node.name for node, containerd in containerd_nodes(facts) if containerd.docker}
     # A drain can move a pod to any node.
-    linked = sorted({image for _, one in containerd_nodes(facts) for image in one.images_with_linked_users})
+    linked = sorted(
+        {image for _, containerd in containerd_nodes(facts) for image in containerd.images_with_linked_users}
+    )
 
     def findings(node: NodeObject) -> Iterator[Finding]:
         running = containerd_version(node.runtime)

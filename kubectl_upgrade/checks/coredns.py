@@ -51,17 +51,19 @@ def coredns_migratable(facts: Facts, context: CheckContext) -> Iterator[Finding]
     A patch release that this tool does not know may come with another CoreDNS, so it only gets warnings.
     """
     answers = facts.add_ons
-    found = answers.corefile if isinstance(answers, AddOns) else answers
-    if isinstance(found, Unknown):
-        message = f"could not check whether kubeadm can migrate the Corefile: {found.reason}"
+    corefile = answers.corefile if isinstance(answers, AddOns) else answers
+    if isinstance(corefile, Unknown):
+        message = f"could not check whether kubeadm can migrate the Corefile: {corefile.reason}"
         yield Finding(Level.WARN, message, waivable=False)
-    elif isinstance(found, Broken):
+    elif isinstance(corefile, Broken):
         fix = f"correct it: {_EDIT}"
-        yield Finding(Level.BLOCKER, f"kubeadm cannot read the ConfigMap coredns: {found.why}", fix=fix, waivable=False)
-    elif found is None:
+        yield Finding(
+            Level.BLOCKER, f"kubeadm cannot read the ConfigMap coredns: {corefile.why}", fix=fix, waivable=False
+        )
+    elif corefile is None:
         yield _absent(facts.kubeadm_config)
     elif isinstance(answers, AddOns):
-        yield from _present(facts, context, answers, found)
+        yield from _present(facts, context, answers, corefile)
 
 
 def _absent(config: KubeadmConfig) -> Finding:
@@ -142,8 +144,8 @@ def _migration_problems(facts: Facts, image: str, corefile: Corefile, hop: _Migr
 
 def _release(image: str) -> Release | None:
     """Parse the release from the image's tag, which may be followed by a digest."""
-    found = _TAG.fullmatch(image.partition("@")[0].rpartition("/")[2].partition(":")[2])
-    return (int(found[1]), int(found[2]), int(found[3])) if found else None
+    match = _TAG.fullmatch(image.partition("@")[0].rpartition("/")[2].partition(":")[2])
+    return (int(match[1]), int(match[2]), int(match[3])) if match else None
 
 
 def _why_unsupported(release: Release | None, shipped: Release | None) -> str:
@@ -181,8 +183,8 @@ def shipped_with(minor: int) -> Release | None:
     if rules is None or not rules.images:
         return None
     release = Version.parse(rules.images[-1].coredns)
-    found = (release.major, release.minor, release.patch)
-    return found if found <= _NEWEST_KNOWN else None
+    numbers = (release.major, release.minor, release.patch)
+    return numbers if numbers <= _NEWEST_KNOWN else None
 
 
 def _tag(release: Release) -> str:

@@ -74,7 +74,7 @@ def _later_patches(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         # workers skip most intermediate versions
         needing = offers if version == context.target else [node.name for node in facts.control_planes]
         common = set.intersection(*(set(offers[name].versions) for name in needing))
-        usable = (one for one in common if one.line == version.line and not one.pre and not known_defect(one))
+        usable = (offer for offer in common if offer.line == version.line and not offer.pre and not known_defect(offer))
         newest = max(usable, default=version)
         if newest > version:
             flag = "--to" if version == context.target else "--via"
@@ -221,12 +221,12 @@ def _lacking(
     images: Mapping[str, ImageSeen] | Unknown, wanted: Sequence[str]
 ) -> dict[tuple[ImageState, str], list[str]]:
     """The images that are not known to be available, grouped by state and reason."""
-    found = defaultdict[tuple[ImageState, str], list[str]](list)
+    images_by_state = defaultdict[tuple[ImageState, str], list[str]](list)
     for image in wanted:
         if isinstance(images, Unknown):
             seen = ImageSeen("unknown", images.reason)
         else:
             seen = images.get(image, ImageSeen("unknown", "not probed"))
         if not seen.there:
-            found[seen.state, seen.why].append(image)
-    return found
+            images_by_state[seen.state, seen.why].append(image)
+    return images_by_state

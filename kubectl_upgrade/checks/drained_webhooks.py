@@ -76,24 +76,24 @@ def _outage(
 def _findings(webhooks: Sequence[ServedWebhook], outage: _Outage) -> Iterator[Finding]:
     """At most one, for the webhooks of one Service."""
     fix = f"{outage.remedy}, exclude these requests from the webhook, or set its failurePolicy to Ignore meanwhile"
-    if found := _intercepted(webhooks, outage.fatal, certainly=True):
-        yield Finding(Level.BLOCKER, f"{outage.cause}. It serves {found}, so the drain would deadlock", fix=fix)
-    elif found := _intercepted(webhooks, outage.fatal, certainly=False):
+    if intercepting := _intercepted(webhooks, outage.fatal, certainly=True):
+        yield Finding(Level.BLOCKER, f"{outage.cause}. It serves {intercepting}, so the drain would deadlock", fix=fix)
+    elif intercepting := _intercepted(webhooks, outage.fatal, certainly=False):
         message = (
-            f"{outage.cause}. It serves {found}, so the drain will deadlock unless matchConditions or a "
+            f"{outage.cause}. It serves {intercepting}, so the drain will deadlock unless matchConditions or a "
             "namespaceSelector exclude these requests"
         )
         yield Finding(Level.WARN, message, fix=f"if they do not: {fix}")
-    elif found := _intercepted(webhooks, _DELAYING, certainly=True):
-        message = f"{outage.cause}. It serves {found}, so the run will wait until it has restarted"
+    elif intercepting := _intercepted(webhooks, _DELAYING, certainly=True):
+        message = f"{outage.cause}. It serves {intercepting}, so the run will wait until it has restarted"
         yield Finding(Level.WARN, message, fix=f"to avoid that, {outage.remedy}")
 
 
 def _intercepted(webhooks: Sequence[ServedWebhook], needs: Collection[Need], *, certainly: bool) -> str:
     """Name the webhooks that intercept some of these requests, and the requests. Empty if there are none."""
-    pairs = [(one, need) for need in needs for one in webhooks if one.intercepts.get(need) is certainly]
+    pairs = [(webhook, need) for need in needs for webhook in webhooks if webhook.intercepts.get(need) is certainly]
     requests = ", ".join(dict.fromkeys(need.value for _, need in pairs))
-    return f"the required {_names([one for one, _ in pairs])} (for {requests})" if pairs else ""
+    return f"the required {_names([webhook for webhook, _ in pairs])} (for {requests})" if pairs else ""
 
 
 def _names(webhooks: Sequence[ServedWebhook]) -> str:

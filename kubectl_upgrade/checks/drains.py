@@ -25,8 +25,10 @@ def cluster_autoscaler(facts: Facts, context: CheckContext) -> Iterator[Finding]
     if not drains or isinstance(facts.pods, Unknown):
         return  # unmanaged-pods reports pods that could not be read
     # a pod of a Deployment has two more parts in its name
-    found = {(pod.namespace, pod.name.rsplit("-", 2)[0]) for pod in facts.pods if "cluster-autoscaler" in pod.name}
-    for namespace, name in sorted(found):
+    autoscalers = {
+        (pod.namespace, pod.name.rsplit("-", 2)[0]) for pod in facts.pods if "cluster-autoscaler" in pod.name
+    }
+    for namespace, name in sorted(autoscalers):
         yield Finding(
             Level.WARN,
             f"{namespace}/{name} may delete a worker that stays drained, and add workers of the old version",

@@ -103,9 +103,9 @@ def etcd_versions(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
 
 def _listed(versions: dict[str, str]) -> str:
-    found = sorted(set(versions.values()))
+    distinct = sorted(set(versions.values()))
     return "; ".join(
-        f"{version} on {', '.join(name for name in versions if versions[name] == version)}" for version in found
+        f"{version} on {', '.join(name for name in versions if versions[name] == version)}" for version in distinct
     )
 
 
@@ -124,7 +124,7 @@ def _matches_apiserver_versions(hosts: Mapping[str, Maybe[HostFacts] | None], ve
         host = hosts[name]
         answer = host.apiserver if isinstance(host, HostFacts) else None
         by_apiserver_version.setdefault(answer.version if isinstance(answer, Apiserver) else None, set()).add(version)
-    return None not in by_apiserver_version and all(len(found) == 1 for found in by_apiserver_version.values())
+    return None not in by_apiserver_version and all(len(in_use) == 1 for in_use in by_apiserver_version.values())
 
 
 # a quota of 0 means etcd's storage.DefaultQuotaBytes, a negative one means no quota

@@ -45,7 +45,7 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     kubeadm releases support, gets a warning.
     """
     current = facts.kubeadm_config.kubernetes_version
-    rules = [(found.minor, found.etcd) for found in rules_between(current, context.target) if found.etcd]
+    rules = [(release.minor, release.etcd) for release in rules_between(current, context.target) if release.etcd]
     stacked = facts.kubeadm_config.etcd == "stacked"
     if stacked:
         yield from _pinned(facts, context)
@@ -82,9 +82,9 @@ def _pinned(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         known = (rules.etcd for rules in rules_up_to(context.target) if rules.etcd)
         minimums = (rule.for_members(facts.etcd_member_count).minimum for rule in known)
         first = "".join(
-            f"upgrade every member to {one.bare} or later, then "
-            for one in minimums
-            if one.line == version.line and version < one
+            f"upgrade every member to {minimum.bare} or later, then "
+            for minimum in minimums
+            if minimum.line == version.line and version < minimum
         )
         yield Finding(
             Level.INFO,
@@ -125,7 +125,7 @@ def _members(facts: Facts, rule: EtcdRule, minor: str, planned: Maybe[str]) -> I
             # a registry whose tags begin with `v` never has those of registry.k8s.io
             if isinstance(planned, UnavailableImage) and not facts.kubeadm_config.etcd_image_tag.startswith("v"):
                 manual = _how_to_provide(facts.kubeadm_config, planned)
-            yield from (replace(one, node=name) for one in _too_old(version, rule, minor, planned, manual))
+            yield from (replace(finding, node=name) for finding in _too_old(version, rule, minor, planned, manual))
 
 
 def _patch_left_out(facts: Facts, general: EtcdRule, applying: EtcdRule, minor: str) -> Iterator[Finding]:
@@ -194,7 +194,9 @@ def _external_versions(facts: Facts) -> dict[str, Version]:
 
 
 def _unsupported_external(facts: Facts) -> Iterator[Finding]:
-    old = [f"{url} ({one.bare})" for url, one in _external_versions(facts).items() if one < _EXTERNAL_MINIMUM]
+    old = [
+        f"{url} ({version.bare})" for url, version in _external_versions(facts).items() if version < _EXTERNAL_MINIMUM
+    ]
     if old:
         yield Finding(
             Level.WARN,

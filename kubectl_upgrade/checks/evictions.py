@@ -109,16 +109,16 @@ def stateful_set_majority(facts: Facts, context: CheckContext) -> Iterator[Findi
     for (name, node), count in Counter((pod.workload_name, pod.node) for pod in members).most_common():
         fullest.setdefault(name, (node, count))
     for name, (node, count) in sorted(fullest.items()):
-        found = facts.controllers.stateful_sets.get(name)
-        if found is None or not ready[name] - count < holds.majority(found.replicas) <= ready[name]:
+        stateful_set = facts.controllers.stateful_sets.get(name)
+        if stateful_set is None or not ready[name] - count < holds.majority(stateful_set.replicas) <= ready[name]:
             continue
-        if ready[name] == holds.majority(found.replicas):
-            message = f"has only {ready[name]} of {found.replicas} replicas Ready, so a drain takes its majority"
+        if ready[name] == holds.majority(stateful_set.replicas):
+            message = f"has only {ready[name]} of {stateful_set.replicas} replicas Ready, so a drain takes its majority"
             yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix="repair its other replicas first")
             continue
         protected = context.keeps_majority and node not in context.replaced
         outcome = "if they cannot run on another node" if protected else "when they are evicted together"
-        message = f"has {count} of {found.replicas} replicas on {node}, and loses its majority {outcome}"
+        message = f"has {count} of {stateful_set.replicas} replicas on {node}, and loses its majority {outcome}"
         fix = "spread its pods over more nodes; `prepare` forecasts whether the scheduler can move them"
         yield Finding(Level.WARN, f"StatefulSet {name} {message}", fix=fix)
 
@@ -139,8 +139,8 @@ def outdated_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         pod.workload_name
         for pod in _evicted(facts, context)
         if pod.kind == STATEFUL_SET
-        and (found := stateful_sets.get(pod.workload_name))
-        and holds.is_outdated(pod, found)
+        and (stateful_set := stateful_sets.get(pod.workload_name))
+        and holds.is_outdated(pod, stateful_set)
     )
     for name, count in sorted(outdated.items()):
         yield Finding(

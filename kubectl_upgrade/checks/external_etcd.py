@@ -59,7 +59,7 @@ def _endpoints(facts: Facts) -> Iterator[tuple[str, HostFacts, EtcdEndpoint]]:
     """For each control plane, the first endpoint that reported its version. node-answers reports the others."""
     for name, host in facts.hosts.items():
         if isinstance(host, HostFacts) and not isinstance(host.external_etcd, Unknown):
-            endpoint = next((one for one in host.external_etcd if etcd_version(one.version)), None)
+            endpoint = next((member for member in host.external_etcd if etcd_version(member.version)), None)
             if endpoint:
                 yield name, host, endpoint
 
@@ -68,7 +68,7 @@ def _images(facts: Facts, endpoint: EtcdEndpoint, version: Version) -> tuple[str
     """The images that lib/etcd-tools.sh tries: that of etcd's own version, and kubeadm's unless its minor is older."""
     rule, running = images_with(version), etcd_version(endpoint.version)
     tags = dict.fromkeys((f"{endpoint.version}-0", rule.etcd if rule else ""))
-    usable = (tag for tag in tags if running and (found := etcd_version(tag)) and found.minors_above(running) >= 0)
+    usable = (tag for tag in tags if running and (tagged := etcd_version(tag)) and tagged.minors_above(running) >= 0)
     return tuple(f"{etcd_repository(facts.kubeadm_config)}:{tag}" for tag in usable)
 
 

@@ -43,16 +43,20 @@ def removed_feature_gates(facts: Facts, context: CheckContext) -> Iterator[Findi
             fix = f"fix it: kubectl -n kube-system edit cm {name}"
             yield Finding(Level.BLOCKER, f"{message} {context.target.line} would start: {answer.reason}", fix=fix)
     kubelets = {node.name: node.kubelet for node in facts.nodes}
-    edited = {node for node, _, edits in changed_kubelets(facts) for one in edits if one.what == "kubelet/featureGates"}
+    edited = {
+        node for node, _, edits in changed_kubelets(facts) for edit in edits if edit.what == "kubelet/featureGates"
+    }
     # removed-flags reports the nodes whose settings could not be read
-    for found in places_of(facts, context):
+    for original in places_of(facts, context):
         # a plan keeps this manual edit
-        is_kept = found.given.place == KUBELET_CONFIG and found.node in edited
-        place = replace(found, rewritten=False) if is_kept else found
+        is_kept = original.given.place == KUBELET_CONFIG and original.node in edited
+        place = replace(original, rewritten=False) if is_kept else original
         running = kubelets[place.node] if place.node and place.given.component == "kubelet" else facts.goes_on_from
         # a new Machine gets its files from its template
         is_ours = not place.node or (is_rewritten_on_node(place.given) and place.node not in context.machine_nodes)
-        dropped = {one.gate for one in droppable_gates(place.given, running, context.target)} if is_ours else set()
+        dropped = (
+            {removal.gate for removal in droppable_gates(place.given, running, context.target)} if is_ours else set()
+        )
         for gate in place.given.gates:
             if gate not in dropped or gate in context.missed_gates:
                 # a removed gate was locked before: report only the removal
@@ -64,7 +68,7 @@ def removed_feature_gates(facts: Facts, context: CheckContext) -> Iterator[Findi
 def has_refused_gate(given: ComponentFlags, current: Version, target: Version) -> bool:
     """Would the target refuse one of these gates, other than those that a plan from `current` drops?"""
     place = Place(given=given, rules=rules_between(LOWEST_VERSION, target))
-    left = set(given.gates) - {one.gate for one in droppable_gates(given, current, target)}
+    left = set(given.gates) - {removal.gate for removal in droppable_gates(given, current, target)}
     return any(any(_removals(place, gate)) or any(_locked(place, gate)) for gate in left)
 
 

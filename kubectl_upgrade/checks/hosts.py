@@ -164,10 +164,10 @@ def kernel(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     started. Since 1.34 it only warns (https://github.com/kubernetes/kubernetes/pull/131919).
     """
     current = facts.kubeadm_config.kubernetes_version
-    rules = [found for found in rules_between(current, context.target) or (rules_for(context.target),) if found]
-    strict = [(found.minor, found.kernel) for found in rules if found.kernel and found.kernel.kubeadm == "refuses"]
+    rules = [rule for rule in rules_between(current, context.target) or (rules_for(context.target),) if rule]
+    strict = [(rule.minor, rule.kernel) for rule in rules if rule.kernel and rule.kernel.kubeadm == "refuses"]
     # every minor version repeats the warning, so report only the last one
-    lenient = [(found.minor, found.kernel) for found in rules if found.kernel and found.kernel.kubeadm == "warns"][-1:]
+    lenient = [(rule.minor, rule.kernel) for rule in rules if rule.kernel and rule.kernel.kubeadm == "warns"][-1:]
     if not strict and not lenient:
         return
     for kernel, names in _kernels(facts).items():
@@ -175,10 +175,10 @@ def kernel(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _kernels(facts: Facts) -> Mapping[str, list[str]]:
-    found: dict[str, list[str]] = {}
+    nodes_by_kernel: dict[str, list[str]] = {}
     for node in facts.linux:
-        found.setdefault(node.kernel, []).append(node.name)
-    return found
+        nodes_by_kernel.setdefault(node.kernel, []).append(node.name)
+    return nodes_by_kernel
 
 
 def _old_kernel(kernel: str, names: Sequence[str], rules: Sequence[tuple[str, KernelRule]]) -> Iterator[Finding]:

@@ -83,49 +83,52 @@ def machine_deployments(facts: Facts, context: CheckContext) -> Iterator[Finding
     yield from _not_replaced(facts, machines, context)
 
 
-def _deployment(one: DeploymentObject, context: CheckContext) -> Iterator[Finding]:
-    if one.version is None:
-        message = f"{one.kind} {one} has no Kubernetes version, so it is not upgraded"
+def _deployment(group: DeploymentObject, context: CheckContext) -> Iterator[Finding]:
+    if group.version is None:
+        message = f"{group.kind} {group} has no Kubernetes version, so it is not upgraded"
         yield Finding(Level.WARN, message, fix="set its version, then plan again")
         return
-    if not one.is_behind(context.target):
+    if not group.is_behind(context.target):
         return
-    if one.paused:
-        message = f"{one.kind} {one} at {one.version} is paused by {one.paused}, so its Machines would not be replaced"
+    if group.paused:
+        message = (
+            f"{group.kind} {group} at {group.version} is paused by {group.paused}, so its Machines would not be "
+            "replaced"
+        )
         yield Finding(Level.BLOCKER, message, fix="unpause it, or waive machine-deployments to skip it")
         return
-    if one.version == context.target:
-        old = one.describe_kubelets([name for name, kubelet in one.kubelets.items() if kubelet < context.target])
-        waits = one.replaces_machines and one.uid not in context.skipped_rollouts
+    if group.version == context.target:
+        old = group.describe_kubelets([name for name, kubelet in group.kubelets.items() if kubelet < context.target])
+        waits = group.replaces_machines and group.uid not in context.skipped_rollouts
         yield Finding(
             Level.WARN,
-            f"{one.kind} {one} already specifies {one.version}, but these Nodes run an older kubelet: {old}",
+            f"{group.kind} {group} already specifies {group.version}, but these Nodes run an older kubelet: {old}",
             fix="apply waits until they have been replaced" if waits else "this plan does not replace them",
         )
-    elif one.kind == "MachinePool":
-        if one.uid not in context.skipped_rollouts:
+    elif group.kind == "MachinePool":
+        if group.uid not in context.skipped_rollouts:
             yield Finding(
                 Level.WARN,
-                f"MachinePool {one} also gets the new version from its topology, and apply waits until its "
-                f"infrastructure provider has replaced {several(len(one.kubelets), 'Node')}",
+                f"MachinePool {group} also gets the new version from its topology, and apply waits until its "
+                f"infrastructure provider has replaced {several(len(group.kubelets), 'Node')}",
                 fix="check that the provider replaces instances when the version changes, and drains them first",
             )
     else:
-        yield from _strategy(one)
+        yield from _strategy(group)
 
 
-def _strategy(one: DeploymentObject) -> Iterator[Finding]:
-    if one.strategy == "OnDelete":
+def _strategy(group: DeploymentObject) -> Iterator[Finding]:
+    if group.strategy == "OnDelete":
         message = (
-            f"MachineDeployment {one} uses the OnDelete strategy: its version is updated, but its Machines are not "
+            f"MachineDeployment {group} uses the OnDelete strategy: its version is updated, but its Machines are not "
             "replaced"
         )
         yield Finding(Level.WARN, message, fix="delete its Machines one at a time after the run has finished")
-    elif one.strategy != "RollingUpdate":
-        message = f"MachineDeployment {one} has the unknown strategy {one.strategy}, so it is not upgraded"
+    elif group.strategy != "RollingUpdate":
+        message = f"MachineDeployment {group} has the unknown strategy {group.strategy}, so it is not upgraded"
         yield Finding(Level.WARN, message, fix="upgrade it manually")
-    elif not one.rollout.done:
-        message = f"MachineDeployment {one} has not finished its last rollout: {one.rollout}"
+    elif not group.rollout.done:
+        message = f"MachineDeployment {group} has not finished its last rollout: {group.rollout}"
         yield Finding(
             Level.WARN,
             message,
@@ -135,8 +138,8 @@ def _strategy(one: DeploymentObject) -> Iterator[Finding]:
 
 def _not_replaced(facts: Facts, machines: Machines, context: CheckContext) -> Iterator[Finding]:
     """Nodes of Machines that no MachineDeployment of this cluster replaces."""
-    rolling = {one.uid for one in machines.groups if one.replaces_machines}
-    pools_unread = any(one.pools_unread for one in machines.topologies)
+    rolling = {group.uid for group in machines.groups if group.replaces_machines}
+    pools_unread = any(cluster.pools_unread for cluster in machines.topologies)
     by_owner: dict[str, list[str]] = {}
     for node in facts.workers:
         owner = machines.owners.get(node.name)

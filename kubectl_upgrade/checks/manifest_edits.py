@@ -32,9 +32,9 @@ def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, .
     """Control plane → the names of the edits that a plan keeps there."""
     return {
         node.name: tuple(
-            manifest_setting(edits.component, one.what)
+            manifest_setting(edits.component, edit.what)
             for edits in manifest_edits(facts, host, target)
-            for one in edits.kept
+            for edit in edits.kept
         )
         for node in facts.control_planes
         if isinstance(host := facts.hosts.get(node.name), HostFacts)
@@ -54,55 +54,55 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
     rendered = host.rendered
     if isinstance(rendered, Unknown):
         return
-    for component, found in sorted(rendered.differences.items()):
-        differences = [one for one in found if _is_reported(one, rendered)]
+    for component, all_differences in sorted(rendered.differences.items()):
+        differences = [difference for difference in all_differences if _is_reported(difference, rendered)]
         unwanted = _configured(facts, component) | _unusable_flags(facts, host, component, target)
         only_additions = component in rendered.newer_patches or not rendered.same_minor
-        is_script = any(one.what in {"command", "words"} for one in differences)
+        is_script = any(edit.what in {"command", "words"} for edit in differences)
         kept = tuple(
-            one
-            for one in differences
-            if re.fullmatch(KEPT, manifest_setting(component, one.what))
-            and one.what not in unwanted
-            and not (only_additions and one.later is not None)
-            and not (is_script and one.what.startswith("-"))
+            edit
+            for edit in differences
+            if re.fullmatch(KEPT, manifest_setting(component, edit.what))
+            and edit.what not in unwanted
+            and not (only_additions and edit.later is not None)
+            and not (is_script and edit.what.startswith("-"))
         )
-        outdated = _replaced_by_kubeadm(component, found, kept)
-        kept = tuple(one for one in kept if one.what not in outdated)
-        replaced = _replaced_by_edits(host, component, found, kept)
-        kept += tuple(one for one in found if one.what in replaced and one not in kept)
-        yield ManifestEdits(component, kept, tuple(one for one in differences if one not in kept), replaced)
+        outdated = _replaced_by_kubeadm(component, all_differences, kept)
+        kept = tuple(edit for edit in kept if edit.what not in outdated)
+        replaced = _replaced_by_edits(host, component, all_differences, kept)
+        kept += tuple(edit for edit in all_differences if edit.what in replaced and edit not in kept)
+        yield ManifestEdits(component, kept, tuple(edit for edit in differences if edit not in kept), replaced)
 
 
 def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept: Sequence[Difference]) -> set[str]:
     """Flags of the manifest whose successor kubeadm adds."""
-    added = {one.what for one in differences if one.now is None and one not in kept}
+    added = {difference.what for difference in differences if difference.now is None and difference not in kept}
     return {
-        one.what
+        difference.what
         for successor in successors(component)
         if successor.always and successor.flag in added
-        for one in differences
-        if one.later is None and successor.replaces(one.what)
+        for difference in differences
+        if difference.later is None and successor.replaces(difference.what)
     }
 
 
 def _replaced_by_edits(
     host: HostFacts, component: str, differences: Sequence[Difference], kept: Sequence[Difference]
 ) -> dict[str, str]:
-    edited = {one.what for one in kept if one.now is not None}
+    edited = {edit.what for edit in kept if edit.now is not None}
     gates = {gate for given in _manifest_flags(host, component) for gate in given.gates}
     return {
-        one.what: successor.flag
+        difference.what: successor.flag
         for successor in successors(component)
         if successor.flag in edited and (not successor.gate or successor.gate in gates)
-        for one in differences
-        if one.now is None and successor.replaces(one.what)
+        for difference in differences
+        if difference.now is None and successor.replaces(difference.what)
     }
 
 
 def _manifest_flags(host: HostFacts, component: str) -> list[ComponentFlags]:
     on_node = () if isinstance(host.flags, Unknown) else host.flags
-    return [one for one in on_node if one.component == component and one.place.startswith(MANIFESTS_FOLDER)]
+    return [given for given in on_node if given.component == component and given.place.startswith(MANIFESTS_FOLDER)]
 
 
 def _is_reported(difference: Difference, rendered: Rendered) -> bool:
@@ -115,17 +115,17 @@ def _is_reported(difference: Difference, rendered: Rendered) -> bool:
 
 def _configured(facts: Facts, component: str) -> set[str]:
     config = facts.kubeadm_config
-    flags = {f"--{flag}" for one in config.given if one.component == component for flag in one.flags}
+    flags = {f"--{flag}" for given in config.given if given.component == component for flag in given.flags}
     return flags.union(config.extra_parts.get(component, ()))
 
 
 def _unusable_flags(facts: Facts, host: HostFacts, component: str, target: Version) -> set[str]:
     """Flags of the manifest with which the target would not start, or which may conflict with their successors."""
     current = facts.kubeadm_config.kubernetes_version
-    found = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, current, target)}
+    unusable = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, current, target)}
     exact = isinstance(host.rendered, Rendered) and host.rendered.same_minor
     configured = _configured(facts, component)
     for rule in replaced_flags(*ALL_VERSIONS):
         if rule.component == component and (f"--{rule.by}" in configured or not exact):
-            found.add(rule.flag)
-    return {f"--{flag}" for flag in found}
+            unusable.add(rule.flag)
+    return {f"--{flag}" for flag in unusable}

@@ -62,7 +62,7 @@ def _allowed(facts: Facts, host: HostFacts, context: CheckContext) -> bool:
     if not isinstance(host.flags, Unknown):
         given += host.flags
     has_gate = any(
-        isinstance(one, ComponentFlags) and one.component == "kubelet" and _GATE in one.gates for one in given
+        isinstance(flags, ComponentFlags) and flags.component == "kubelet" and _GATE in flags.gates for flags in given
     )
     return context.target.minor < _REFUSED_SINCE or (has_gate and context.target.minor < _GATE_REMOVED)
 
@@ -154,8 +154,8 @@ def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Findi
             continue  # nodes-reachable reports it; `apply` only accepts the manifests that were compared
         for finding in _manifest_findings(facts, host, context.target):
             alike[finding].append(node.name)
-    for one, nodes in alike.items():
-        yield finding_on(nodes, one.level, one.message, one.fix, one.diff)
+    for shared, nodes in alike.items():
+        yield finding_on(nodes, shared.level, shared.message, shared.fix, shared.diff)
 
 
 def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterator[Finding]:
@@ -209,7 +209,11 @@ def _where_to_add(component: str, differences: Sequence[Difference]) -> str:
     configurable: tuple[str, ...] = ("--", "env ")
     if component != "etcd":
         configurable += ("volume ", "mount ")
-    patched = [one.what for one in differences if one.now is None or not one.what.startswith(configurable)]
+    patched = [
+        difference.what
+        for difference in differences
+        if difference.now is None or not difference.what.startswith(configurable)
+    ]
     ways = [f"pass a patch for {', '.join(patched)} to `kubeadm join --patches`"] if patched else []
     if len(patched) < len(differences):
         ways.append(f"add {'the others' if patched else 'them'} to {SECTIONS[component]}: {_EDIT}")
@@ -218,8 +222,8 @@ def _where_to_add(component: str, differences: Sequence[Difference]) -> str:
 
 def _new_combination(kept: Sequence[Difference], overwritten: Sequence[Difference]) -> str:
     """Advice for flags that kubeadm adds to manually added ones: they have not run together yet."""
-    manual = [one.what for one in kept if one.what.startswith("--") and one.later is None]
-    added = [one.what for one in overwritten if one.what.startswith("--") and one.now is None]
+    manual = [edit.what for edit in kept if edit.what.startswith("--") and edit.later is None]
+    added = [edit.what for edit in overwritten if edit.what.startswith("--") and edit.now is None]
     if not manual or not added:
         return ""
     return f"; if {' or '.join(manual)} has replaced {' or '.join(added)}, remove the latter from extraArgs"
@@ -233,8 +237,8 @@ def _how_to_keep(component: str, differences: Sequence[Difference], config: Kube
             f"kubeadm {rendered.manifests or rendered.cluster} on the node and plan again"
         )
     section = SECTIONS[component]
-    given = {f"--{flag}" for one in config.given if one.component == component for flag in one.flags}
-    shared = [one.what for one in differences if one.what in given and one.now is not None]
+    given = {f"--{flag}" for setting in config.given if setting.component == component for flag in setting.flags}
+    shared = [difference.what for difference in differences if difference.what in given and difference.now is not None]
     fixes = []
     if shared:
         fixes.append(
@@ -267,24 +271,24 @@ def configured_paths(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         host = facts.hosts.get(node.name)
         if not isinstance(host, HostFacts) or host.configured_paths == NOT_ASKED:
             continue  # nodes-reachable reports it, or `apply` is running, which does not read this fact
-        found = host.configured_paths
-        if isinstance(found, Unknown):
-            message = f"could not check the files that kubeadm-config refers to: {found.reason}"
+        paths = host.configured_paths
+        if isinstance(paths, Unknown):
+            message = f"could not check the files that kubeadm-config refers to: {paths.reason}"
             yield Finding(Level.WARN, message, node.name, "fix that, then plan again")
             continue
-        if found.etcd_data and not _patched(host, "etcd"):
+        if paths.etcd_data and not _patched(host, "etcd"):
             yield Finding(
                 _level(host),
-                f"etcd's data is in {found.etcd_data}, but kubeadm-config specifies {facts.kubeadm_config.etcd_data}, "
+                f"etcd's data is in {paths.etcd_data}, but kubeadm-config specifies {facts.kubeadm_config.etcd_data}, "
                 "so kubeadm would start etcd with a different database",
                 node.name,
-                f"if every control plane uses that directory, set etcd.local.dataDir to {found.etcd_data}: {_EDIT}; "
+                f"if every control plane uses that directory, set etcd.local.dataDir to {paths.etcd_data}: {_EDIT}; "
                 "otherwise add a patch for etcd to /etc/kubernetes/patches on this node",
             )
-        if found.missing and not _patched(host, "kube-apiserver"):
+        if paths.missing and not _patched(host, "kube-apiserver"):
             yield Finding(
                 _level(host),
-                f"kubeadm-config refers to files that are missing on this node: {', '.join(found.missing)}; the "
+                f"kubeadm-config refers to files that are missing on this node: {', '.join(paths.missing)}; the "
                 "components that need them would not start",
                 node.name,
                 f"create them at the same paths on every control plane, or correct kubeadm-config: {_EDIT}",

@@ -77,7 +77,7 @@ def reconfiguration(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _change_finding(nodes: Sequence[str], what: str, configuration: str, differences: Sequence[Difference]) -> Finding:
     """Describe the changes to one file. Warn if a setting that exists only on the node would be lost."""
-    lost = any(one.later is None for one in differences)
+    lost = any(difference.later is None for difference in differences)
     return finding_on(
         nodes,
         Level.WARN if lost else Level.INFO,
@@ -142,14 +142,18 @@ def _versions(rendered: Rendered) -> str:
 
 
 def _immutable_changes(facts: Facts) -> Iterator[Finding]:
-    found: dict[tuple[str, str, str], None] = {}
+    changes: dict[tuple[str, str, str], None] = {}
     for _, rendered in rendered_control_planes(facts):
         for differences in rendered.differences.values():
-            for one in differences:
-                stays = one.what in _REPEATABLE and one.now and one.now in (one.later or "").split(" and ")
-                if one.what in _IMMUTABLE and not stays:
-                    found[one.what, one.now or "nothing", one.later or "nothing"] = None
-    for flag, now, later in found:
+            for difference in differences:
+                stays = (
+                    difference.what in _REPEATABLE
+                    and difference.now
+                    and difference.now in (difference.later or "").split(" and ")
+                )
+                if difference.what in _IMMUTABLE and not stays:
+                    changes[difference.what, difference.now or "nothing", difference.later or "nothing"] = None
+    for flag, now, later in changes:
         more = ", or list both values with the new one first" if flag in _REPEATABLE else ""
         yield Finding(
             Level.BLOCKER,

@@ -54,8 +54,8 @@ def _removals(place: Place, flag: str) -> Iterator[Finding]:
         for removed in rules.removed_flags:
             ours = removed.component == place.given.component and removed.matches(flag)
             if ours and removed.cleaned_by not in place.cleaners:
-                successors = (one for one in rules.replaced_flags if one.name == f"{removed.component}/{flag}")
-                fix = next((f"replace it with {one.successor}" for one in successors), removed.fix)
+                successors = (rule for rule in rules.replaced_flags if rule.name == f"{removed.component}/{flag}")
+                fix = next((f"replace it with {rule.successor}" for rule in successors), removed.fix)
                 yield place.finding(f"flag --{flag}", rules.minor, removed.source, fix)
 
 
@@ -130,12 +130,12 @@ def refused_flags(given: ComponentFlags, current: Version, target: Version) -> s
     Feature gates that a plan from `current` drops do not count.
     """
     place = Place(given=given, rules=rules_between(LOWEST_VERSION, target))
-    found = {flag for flag in given.flags if any(_removals(place, flag))}
+    refused = {flag for flag in given.flags if any(_removals(place, flag))}
     if has_refused_gate(given, current, target):
-        found.add("feature-gates")
+        refused.add("feature-gates")
     if any(removed.plugin in given.plugins for rules in place.rules for removed in rules.removed_admission_plugins):
-        found |= {"enable-admission-plugins", "disable-admission-plugins"}
-    return found
+        refused |= {"enable-admission-plugins", "disable-admission-plugins"}
+    return refused
 
 
 def _unread(facts: Facts, context: CheckContext) -> Iterator[tuple[NodeObject, str]]:

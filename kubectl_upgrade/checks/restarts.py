@@ -87,16 +87,16 @@ def connection_hold(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     ipvs = isinstance(facts.add_ons, AddOns) and facts.add_ons.kube_proxy_mode == "ipvs"
     for node, host in answering_nodes(facts):
-        found = host.connection_hold
-        if isinstance(found, Unknown) and not found.needed:
+        hold = host.connection_hold
+        if isinstance(hold, Unknown) and not hold.needed:
             continue
-        obstacle = found.reason if isinstance(found, Unknown) else found.obstacle
+        obstacle = hold.reason if isinstance(hold, Unknown) else hold.obstacle
         if obstacle:
             message = f"requests fail while the API server restarts, because connections cannot be held: {obstacle}"
             lacks_nft = obstacle.startswith("nft is not installed")
             fix = "install the package nftables on this node, then make a new plan" if lacks_nft else ""
             yield Finding(Level.INFO, message, node=node.name, fix=fix)
-        elif isinstance(found, ConnectionHold) and ipvs:
+        elif isinstance(hold, ConnectionHold) and ipvs:
             # Do not set `node` here. Plan.holds_local_pods recognizes this finding as the only one of this check
             # without a node, and stored plans depend on that.
             message = f"kube-proxy is in IPVS mode, so requests of pods on {node.name} fail while the API restarts"

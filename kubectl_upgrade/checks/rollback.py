@@ -49,7 +49,8 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
             yield from _manual_edits(node.name, host, context.target)
     if isinstance(today, Unknown) or isinstance(before, Unknown) or "kubeadm-config" not in before:
         unknown = next(
-            (one.reason for one in (today, before) if isinstance(one, Unknown)), "they are missing from the backup"
+            (answer.reason for answer in (today, before) if isinstance(answer, Unknown)),
+            "they are missing from the backup",
         )
         yield _unknown("kubeadm's ConfigMaps", unknown)
         return
@@ -73,7 +74,9 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
             yield _unknown(name, now.reason)
         else:
             rules = replaced_flags(context.target, _next_minor(context.target))
-            old, new = (_without_dropped_gates(_with_replacements(one, rules), context.target) for one in (was, now))
+            old, new = (
+                _without_dropped_gates(_with_replacements(settings, rules), context.target) for settings in (was, now)
+            )
             yield from _reverted_changes(name, old, new)
 
 
@@ -99,25 +102,25 @@ def _next_minor(version: Version) -> Version:
 
 def _dropped_gates(target: Version) -> set[str]:
     """The gates that the upgrade from `target` may have dropped. The rollback restores them."""
-    found = (gate for rules in rules_between(target, _next_minor(target)) for gate in rules.removed_gates)
-    return {gate.gate for gate in found if gate.value is not None}
+    removed = (gate for rules in rules_between(target, _next_minor(target)) for gate in rules.removed_gates)
+    return {gate.gate for gate in removed if gate.value is not None}
 
 
 def _without_dropped_gates(settings: Settings, target: Version) -> Settings:
-    dropped, found = _dropped_gates(target), {}
+    dropped, kept = _dropped_gates(target), {}
     for place, value in settings.items():
         if place.endswith(".extraArgs.feature-gates"):
-            values = (str(json.loads(one[0])) for one in _JSON_STRING.finditer(value))
+            values = (str(json.loads(match[0])) for match in _JSON_STRING.finditer(value))
             if rest := without_gates(",".join(values), dropped):
-                found[place] = rest
+                kept[place] = rest
         elif place.removeprefix("featureGates.") not in dropped:
-            found[place] = value
-    return found
+            kept[place] = value
+    return kept
 
 
 def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Settings:
     """Apply the changes of the step replace-flags to these settings, because that edit is part of the upgrade."""
-    found = dict(settings)
+    updated = dict(settings)
     for component, section in SECTIONS.items():
         prefix = f"{section}.extraArgs."
         # a repeated argument is not JSON, and is compared as it is
@@ -126,12 +129,12 @@ def _with_replacements(settings: Settings, rules: Sequence[ReplacedFlag]) -> Set
             for place, value in settings.items()
             if place.startswith(prefix) and _JSON_STRING.fullmatch(value)
         }
-        for name, value in argument_changes(arguments, [one for one in rules if one.component == component]).items():
+        for name, value in argument_changes(arguments, [rule for rule in rules if rule.component == component]).items():
             if value is None:
-                del found[prefix + name]
+                del updated[prefix + name]
             else:
-                found[prefix + name] = json.dumps(value)
-    return found
+                updated[prefix + name] = json.dumps(value)
+    return updated
 
 
 def _manual_edits(node: str, host: HostFacts, target: Version) -> Iterator[Finding]:
@@ -155,14 +158,18 @@ def _manual_edits(node: str, host: HostFacts, target: Version) -> Iterator[Findi
         if name in before and without_gates(before[name], dropped) == without_gates(digest, dropped)
     }
     for component, differences in sorted(rendered.differences.items()):
-        edits = [one.what for one in differences if one.now is not None and one.what != f"--{EMULATED_VERSION}"]
-        found = [what for what in edits if manifest_setting(component, what) not in restored]
-        if found:
+        edits = [
+            difference.what
+            for difference in differences
+            if difference.now is not None and difference.what != f"--{EMULATED_VERSION}"
+        ]
+        reverted = [what for what in edits if manifest_setting(component, what) not in restored]
+        if reverted:
             yield Finding(
                 Level.BLOCKER,
-                f"the rollback reverts manual edits made to {component}.yaml since the upgrade: {', '.join(found)}",
+                f"the rollback reverts manual edits made to {component}.yaml since the upgrade: {', '.join(reverted)}",
                 node,
-                f"save a copy of the file, {_reapply_fix(' '.join(found))}",
+                f"save a copy of the file, {_reapply_fix(' '.join(reverted))}",
             )
 
 
@@ -180,12 +187,12 @@ def _reverted_changes(name: str, was: Settings, now: Settings) -> Iterator[Findi
 
 def _changes(was: Settings, now: Settings) -> Iterator[str]:
     """List the settings that were added, changed and removed."""
-    found = {
+    changes = {
         "added": now.keys() - was.keys(),
         "changed": {place for place in now.keys() & was.keys() if now[place] != was[place]},
         "removed": was.keys() - now.keys(),
     }
-    for what, places in found.items():
+    for what, places in changes.items():
         if places:
             yield f"{what} {', '.join(sorted(places))}"
 

@@ -30,7 +30,7 @@ def machine_rollouts(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     (https://cluster-api.sigs.k8s.io/tasks/experimental-features/machineset-preflight-checks).
     """
     machines = facts.machines
-    yield from (_refused(one) for one in machines.refused if one.uid not in context.skipped_rollouts)
+    yield from (_refused(patch) for patch in machines.refused if patch.uid not in context.skipped_rollouts)
     for group in machines.rolling(context.target, context.skipped_rollouts):
         if group.wrong_kubelets:
             yield _pinned(group, context.target)
@@ -39,28 +39,28 @@ def machine_rollouts(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield from _control_plane(group, cluster.control_plane, context.target)
     for cluster in machines.topologies:
         if not cluster.paused and cluster.uid not in context.skipped_rollouts:
-            members = [one for one in machines.members(cluster) if one.is_behind(context.target)]
+            members = [member for member in machines.members(cluster) if member.is_behind(context.target)]
             yield from _second_hop(cluster, members, context)
             yield from _queued(cluster, members, context.target)
 
 
-def _refused(one: RefusedPatch) -> Finding:
-    change = f"setting {one.subject} to {one.version}"
-    if one.outcome == "untested":
+def _refused(patch: RefusedPatch) -> Finding:
+    change = f"setting {patch.subject} to {patch.version}"
+    if patch.outcome == "untested":
         return Finding(
             Level.WARN,
-            f"could not test {change} with a dry run: {one.response}",
+            f"could not test {change} with a dry run: {patch.response}",
             fix="apply repeats the dry run before it starts",
         )
-    if one.outcome == "too-early":
+    if patch.outcome == "too-early":
         return Finding(
             Level.WARN,
-            f"{change} is refused for now, apparently until the control plane is upgraded: {one.response}",
+            f"{change} is refused for now, apparently until the control plane is upgraded: {patch.response}",
             fix="nothing, if that is the only reason: apply upgrades the control plane first",
         )
     return Finding(
         Level.BLOCKER,
-        f"a dry run of {change} was refused: {one.response}",
+        f"a dry run of {change} was refused: {patch.response}",
         fix="correct what the response names; waive machine-rollouts if upgrading the control plane resolves it",
     )
 
@@ -103,33 +103,33 @@ def _second_hop(
     stop = max(context.intermediate_versions, default=None)
     if stop is None or cluster.topology is None or cluster.topology > stop:
         return
-    for one in members:
-        if one.is_behind(stop) and (one.paused or (one.strategy == "OnDelete" and one.kubelets)):
+    for member in members:
+        if member.is_behind(stop) and (member.paused or (member.strategy == "OnDelete" and member.kubelets)):
             yield Finding(
                 Level.BLOCKER,
-                f"Cluster {cluster} would refuse {context.target} until {one.kind} {one} has rolled out {stop}, but "
-                f"it {'is paused' if one.paused else 'uses the OnDelete strategy'}",
-                fix=f"{'unpause it' if one.paused else 'use RollingUpdate'}, or plan one minor version at a time and "
-                "replace its Machines in between",
+                f"Cluster {cluster} would refuse {context.target} until {member.kind} {member} has rolled out {stop}, "
+                f"but it {'is paused' if member.paused else 'uses the OnDelete strategy'}",
+                fix=f"{'unpause it' if member.paused else 'use RollingUpdate'}, or plan one minor version at a time "
+                "and replace its Machines in between",
             )
 
 
 def _queued(cluster: ClusterObject, members: Sequence[DeploymentObject], target: Version) -> Iterator[Finding]:
     """A MachineDeployment counts against the topology's upgrade concurrency until its last old Machine is gone."""
-    by_name = {(one.kind, one.topology_name): one for one in members if one.kind == "MachineDeployment"}
+    by_name = {(member.kind, member.topology_name): member for member in members if member.kind == "MachineDeployment"}
     unfinished: list[str] = []
-    for one in (by_name[key] for key in cluster.workers if key in by_name and key not in cluster.deferred):
-        if len(unfinished) >= cluster.concurrency and one.version != target and not one.paused:
+    for member in (by_name[key] for key in cluster.workers if key in by_name and key not in cluster.deferred):
+        if len(unfinished) >= cluster.concurrency and member.version != target and not member.paused:
             yield Finding(
                 Level.BLOCKER,
-                f"Cluster {cluster} would not upgrade MachineDeployment {one} before {some_of(unfinished)}, whose "
+                f"Cluster {cluster} would not upgrade MachineDeployment {member} before {some_of(unfinished)}, whose "
                 "Machines are not replaced automatically",
                 fix="list paused and OnDelete MachineDeployments last in the topology, or raise the Cluster's "
                 "annotation topology.cluster.x-k8s.io/upgrade-concurrency",
             )
             return
-        if one.kubelets and not one.replaces_machines:
-            unfinished.append(str(one))
+        if member.kubelets and not member.replaces_machines:
+            unfinished.append(str(member))
 
 
 @Check(levels=(Level.WARN, Level.INFO), reads=("machines", "pods", "budgets"), only_upgrades=True)
@@ -155,9 +155,11 @@ def machine_drains(facts: Facts, context: CheckContext) -> Iterator[Finding]:
                 + owners[skipping[0]].skips_drain,
                 fix="remove the annotation, or expect all pods of such a node to stop at once",
             )
-        limits = {name: one.drain_limit for name, one in owners.items() if one.drain_limit and not one.skips_drain}
+        limits = {
+            name: owner.drain_limit for name, owner in owners.items() if owner.drain_limit and not owner.skips_drain
+        }
         if limits:
-            yield _forced(group, min(limits.values(), key=lambda one: one.seconds), _held(facts, limits))
+            yield _forced(group, min(limits.values(), key=lambda limit: limit.seconds), _held(facts, limits))
 
 
 def _undrained(group: DeploymentObject, cluster: ClusterObject) -> Iterator[Finding]:

@@ -47,8 +47,10 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     objects = changed_objects(facts) if context.restarts_control_planes else ()
     if not isinstance(objects, Unknown):
         if not context.reconfigures or new_add_ons(facts):
-            yield from _in_api([one for one in objects if is_somebodys(one) and not is_absent(one)])
-            yield from _absent(facts, [one for one in objects if is_absent(one)])
+            yield from _in_api(
+                [difference for difference in objects if is_somebodys(difference) and not is_absent(difference)]
+            )
+            yield from _absent(facts, [difference for difference in objects if is_absent(difference)])
     elif objects != NOT_ASKED and not context.reconfigures and not (config.dns_disabled and config.proxy_disabled):
         yield Finding(
             Level.BLOCKER,
@@ -65,18 +67,18 @@ def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     unknown = defaultdict[str, list[str]](list)
     kubelets = defaultdict[tuple[tuple[Difference, ...], bool], list[str]](list)
     unchanged = set() if context.restarts_control_planes else {node.name for node in facts.control_planes}
-    for node, found, edits in changed_kubelets(facts):
+    for node, changed, edits in changed_kubelets(facts):
         if node in unchanged:
             continue
-        if isinstance(found, Unknown):
-            unknown[f"the kubelet: {found.reason}"].append(node)
+        if isinstance(changed, Unknown):
+            unknown[f"the kubelet: {changed.reason}"].append(node)
             continue
         kubelets[edits, True].append(node)
-        if node in missed and (names := ", ".join(one.what for one in edits if one.later is not None)):
+        if node in missed and (names := ", ".join(edit.what for edit in edits if edit.later is not None)):
             conflicts[names].append(node)
         if not context.reconfigures:  # otherwise the check reconfiguration reports them
             # a setting that the file lacks is simply not rolled out yet
-            kubelets[tuple(one for one in found if one not in edits and one.now is not None), False].append(node)
+            kubelets[tuple(edit for edit in changed if edit not in edits and edit.now is not None), False].append(node)
     for (differences, newer), nodes in kubelets.items():
         yield from _findings(_KUBELET, differences, nodes, kept=newer, how=_how_for_kubelets(newer=newer))
     for names, nodes in conflicts.items():
@@ -91,15 +93,15 @@ def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
-    for one in objects:
-        name = one.what.removesuffix(ABSENT)
-        if one.later:
+    for difference in objects:
+        name = difference.what.removesuffix(ABSENT)
+        if difference.later:
             yield Finding(
                 Level.BLOCKER,
-                f"kubeadm would fail to create {name}, because another Service uses its address {one.later}",
+                f"kubeadm would fail to create {name}, because another Service uses its address {difference.later}",
                 fix=f"to keep kubeadm from managing DNS, {how_to_disable(facts.kubeadm_config, 'dns')}",
             )
-        elif can_be_kept(one):
+        elif can_be_kept(difference):
             yield Finding(Level.INFO, f"the cluster has no {name}; kubeadm would create it, but the plan prevents that")
         elif not name.startswith("configmaps/"):  # kubeadm-config-maps and coredns-migratable report those
             yield Finding(Level.WARN, f"the cluster has no {name}; the upgrade creates it, as the add-on needs it")
@@ -128,8 +130,8 @@ def _findings(
     place: str, differences: Sequence[Difference], nodes: Sequence[str], *, kept: bool, how: str
 ) -> Iterator[Finding]:
     """Yield one finding for the settings that the plan keeps in this file or object, and one for those it loses."""
-    preserved = [one for one in differences if kept and can_be_kept(one)]
-    overwritten = [one for one in differences if one not in preserved]
+    preserved = [difference for difference in differences if kept and can_be_kept(difference)]
+    overwritten = [difference for difference in differences if difference not in preserved]
     if preserved:
         message = f"kubeadm regenerates {place}; the plan keeps these settings as they are"
         yield finding_on(nodes, Level.INFO, message, diff=diff_of(preserved))

@@ -24,9 +24,9 @@ def single_replicas(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     check names the Deployments that cannot run two pods or that something else manages. They are evicted as usual.
     """
     left_alone: dict[str, list[str]] = {}
-    for one in drained_single_replicas(facts, context):
-        if one.obstacle:
-            left_alone.setdefault(one.obstacle, []).append(one.name)
+    for deployment in drained_single_replicas(facts, context):
+        if deployment.obstacle:
+            left_alone.setdefault(deployment.obstacle, []).append(deployment.name)
     for obstacle, names in left_alone.items():
         yield Finding(
             Level.WARN,
@@ -42,10 +42,10 @@ def drained_single_replicas(facts: Facts, context: CheckContext) -> Iterator[Sin
     drained = {node.name for node in context.drained(facts.nodes)}
     pods = {pod.deployment: pod for pod in facts.pods if pod.node in drained}
     destinations = Destinations(facts.nodes, facts.volumes)
-    for one in facts.single_replicas:
-        if pod := pods.get(one.name):
+    for deployment in facts.single_replicas:
+        if pod := pods.get(deployment.name):
             if pod.node in context.replaced:
-                yield replace(one, obstacle="its node is a Machine, which its own controller drains")
+                yield replace(deployment, obstacle="its node is a Machine, which its own controller drains")
                 continue
-            stuck = not one.obstacle and destinations.cannot_move(pod)
-            yield replace(one, obstacle="no other node can run it") if stuck else one
+            stuck = not deployment.obstacle and destinations.cannot_move(pod)
+            yield replace(deployment, obstacle="no other node can run it") if stuck else deployment

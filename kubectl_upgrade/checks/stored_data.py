@@ -59,17 +59,19 @@ def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Findin
 
 def storage_settings(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
     """Control plane → the manual edits that its API server needs to read etcd's data, if an upgrade keeps them all."""
-    found = {}
+    settings_by_node = {}
     for name, host in _control_planes(facts):
         flags = _only_in_manifest(facts.kubeadm_config, host)
-        edits = next((one for one in manifest_edits(facts, host, target) if one.component == _SERVER), None)
+        edits = next(
+            (manifest for manifest in manifest_edits(facts, host, target) if manifest.component == _SERVER), None
+        )
         if not flags or edits is None:
             continue
-        present = (one.what for one in (*edits.kept, *edits.overwritten) if one.now is not None)
+        present = (edit.what for edit in (*edits.kept, *edits.overwritten) if edit.now is not None)
         needed = flags | {what for what in present if what.startswith(_SUPPORTING_PARTS)}
-        if needed <= {one.what for one in edits.kept}:
-            found[name] = tuple(manifest_setting(_SERVER, what) for what in sorted(needed))
-    return found
+        if needed <= {edit.what for edit in edits.kept}:
+            settings_by_node[name] = tuple(manifest_setting(_SERVER, what) for what in sorted(needed))
+    return settings_by_node
 
 
 def _control_planes(facts: Facts) -> Iterator[tuple[str, HostFacts]]:
@@ -82,9 +84,11 @@ def _control_planes(facts: Facts) -> Iterator[tuple[str, HostFacts]]:
 def _only_in_manifest(config: KubeadmConfig, host: HostFacts) -> set[str]:
     """Storage flags that the manifest has, and that kubeadm would write with another value or not at all."""
     on_node = () if isinstance(host.flags, Unknown) else host.flags
-    given = [one for one in (*config.given, *on_node) if one.component == _SERVER]
-    here = {f"--{flag}" for one in given if one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
-    configured = {f"--{flag}" for one in given if not one.place.startswith(MANIFESTS_FOLDER) for flag in one.flags}
+    given = [setting for setting in (*config.given, *on_node) if setting.component == _SERVER]
+    here = {f"--{flag}" for setting in given if setting.place.startswith(MANIFESTS_FOLDER) for flag in setting.flags}
+    configured = {
+        f"--{flag}" for setting in given if not setting.place.startswith(MANIFESTS_FOLDER) for flag in setting.flags
+    }
     differences = () if isinstance(host.rendered, Unknown) else host.rendered.differences.get(_SERVER, ())
-    changed = {one.what for one in differences if one.now is not None}
+    changed = {difference.what for difference in differences if difference.now is not None}
     return ((here - configured) | changed) & _STORAGE_FLAGS

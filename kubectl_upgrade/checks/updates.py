@@ -45,8 +45,8 @@ def os_updates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     for node, host in answering_nodes(facts):
         if isinstance(host.updates, Updates):
             asked += 1
-            for found in _findings(host.updates, context):
-                alike[found].append(node.name)
+            for finding in _findings(host.updates, context):
+                alike[finding].append(node.name)
     for (level, message, fix), names in alike.items():
         everywhere = len(names) == asked > 1
         yield (
@@ -56,40 +56,40 @@ def os_updates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         )
 
 
-def _findings(found: Updates, context: CheckContext) -> Iterator[tuple[Level, str, str]]:
+def _findings(updates: Updates, context: CheckContext) -> Iterator[tuple[Level, str, str]]:
     """Level, message and fix of each finding on a node."""
-    if found.manager == "none":
+    if updates.manager == "none":
         message = "the operating system has no package manager to install updates with"
         yield Level.BLOCKER, message, "plan without --os-updates: this kind of system is updated as a whole image"
         return
-    for why in found.refused:
+    for why in updates.refused:
         how = "add --containerd VERSION" if why.startswith("containerd") else "update that package manually on the node"
         yield Level.BLOCKER, why, f"{how}, or hold it to keep its current version"
-    if found.release_locked:
+    if updates.release_locked:
         message = "Amazon Linux locks its repositories to the installed release, so dnf finds no updates"
         yield Level.WARN, message, "write the release that you want, or `latest`, to /etc/dnf/vars/releasever"
-    if found.listed_seconds is None:
+    if updates.listed_seconds is None:
         yield (
             Level.WARN,
             "the package lists have never been downloaded, so the available updates are not known yet",
             _PREPARE,
         )
         return
-    if not found.errata:
+    if not updates.errata:
         message = "the repositories do not mark security updates (those of CentOS Stream never do)"
         yield Level.WARN, message, "use `--os-updates=all` to install all updates"
         return
     kind = "security update" if context.updates == "security" else "update"
-    count = several(len(found.updates), kind) if found.updates else f"no {kind}s"
-    days = found.listed_seconds // _DAY
+    count = several(len(updates.updates), kind) if updates.updates else f"no {kind}s"
+    days = updates.listed_seconds // _DAY
     since = f", according to package lists that are {days} days old" if days >= _OLD_DAYS else ""
-    notable = _notable(found.updates)
+    notable = _notable(updates.updates)
     among = f", including {', '.join(notable)}" if notable else ""
     yield Level.INFO, f"{count}{among}{since}", _PREPARE if since else ""
-    for held in found.held:
+    for held in updates.held:
         what = "the kernel is not updated" if re.fullmatch(_KERNEL, held.package) else f"{held.old} stays installed"
         message = f"{held.package} {held.new} is kept back by a hold: {what}"
-        yield Level.WARN, message, f"to install it, remove the hold (`{_UNHOLD[found.manager]} {held.package}`)"
+        yield Level.WARN, message, f"to install it, remove the hold (`{_UNHOLD[updates.manager]} {held.package}`)"
 
 
 def _notable(updates: Sequence[Update]) -> list[str]:

@@ -131,12 +131,12 @@ def versions_at_most_target(facts: Facts, context: CheckContext) -> Iterator[Fin
 
     A newer component would be downgraded, which Kubernetes does not support.
     """
-    found = [(node.name, "kubelet", node.kubelet) for node in facts.nodes]
+    components = [(node.name, "kubelet", node.kubelet) for node in facts.nodes]
     for pod in facts.static_pods:
         version = image_version(pod.image)
         if pod.component in CONTROL_PLANE_COMPONENTS and version is not None:
-            found.append((pod.node, pod.component, version))
-    for name, component, version in found:
+            components.append((pod.node, pod.component, version))
+    for name, component, version in components:
         if version > context.target:
             yield Finding(
                 Level.BLOCKER,
@@ -233,24 +233,28 @@ def _skew_in_cluster(facts: Facts, context: CheckContext, oldest: Version, newes
             "node` on each"
         )
         yield Finding(Level.BLOCKER, message, fix=fix)
-    found: list[tuple[str | None, str, Version, int]] = [
+    components: list[tuple[str | None, str, Version, int]] = [
         (node.name, "kubelet", node.kubelet, KUBELET_MAY_LAG) for node in facts.nodes
     ]
     if not isinstance(facts.kube_proxy, Unknown):
-        found.append((None, "kube-proxy", facts.kube_proxy, KUBE_PROXY_MAY_LAG))
-    for one in facts.nodes:
-        on_disk = facts.kubelet_on_disk(one)
+        components.append((None, "kube-proxy", facts.kube_proxy, KUBE_PROXY_MAY_LAG))
+    for node_object in facts.nodes:
+        on_disk = facts.kubelet_on_disk(node_object)
         if on_disk is not None and on_disk.minors_above(oldest) > 0:
             message = (
                 f"the next kubelet restart will start the installed {on_disk}, which is newer than an API server at "
                 f"{oldest}"
             )
             fix = "an upgrade or a rollback replaces it; otherwise reinstall the version that the node is running"
-            yield Finding(Level.WARN, message, one.name, fix)
+            yield Finding(Level.WARN, message, node_object.name, fix)
     # control planes whose kubelet was upgraded together with their API server
     apiservers = {pod.node: image_version(pod.image) for pod in facts.static_pods if pod.component == "kube-apiserver"}
-    in_step = {one.name for one in facts.control_planes if apiservers.get(one.name) == one.kubelet}
-    for node, component, version, may_lag in found:
+    in_step = {
+        control_plane.name
+        for control_plane in facts.control_planes
+        if apiservers.get(control_plane.name) == control_plane.kubelet
+    }
+    for node, component, version, may_lag in components:
         if version.minors_above(oldest) > 0:
             message = f"{component} {version} is newer than an API server at {oldest}, until this upgrade is done"
             yield Finding(Level.WARN, message, node=node, fix=_OWN_API_SERVER if node in in_step else "")

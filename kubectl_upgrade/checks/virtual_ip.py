@@ -24,10 +24,10 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """
     if len(facts.control_planes) == 1:
         return
-    found = holders(facts)
-    yield from _several_holders(found)
-    if len(found) == 1:
-        for name, seen in found.items():
+    holding = holders(facts)
+    yield from _several_holders(holding)
+    if len(holding) == 1:
+        for name, seen in holding.items():
             yield _only_holder(name, seen)
     announcing = [
         node.name
@@ -61,12 +61,12 @@ def _only_holder(name: str, seen: EndpointSeen) -> Finding:
     )
 
 
-def _several_holders(found: Mapping[str, EndpointSeen]) -> Iterator[Finding]:
+def _several_holders(holding: Mapping[str, EndpointSeen]) -> Iterator[Finding]:
     """An address can stay on a node whose kube-vip has stopped (https://github.com/kube-vip/kube-vip/issues/824)."""
-    if len(found) > 1:
-        address = next(iter(found.values())).virtual_ip
+    if len(holding) > 1:
+        address = next(iter(holding.values())).virtual_ip
         yield finding_on(
-            list(found),
+            list(holding),
             Level.WARN,
             f"each of them has the endpoint's virtual IP {address}, so requests may reach a stopped API server",
             "with ARP or VRRP, only the leader of kube-vip or keepalived may have it: remove it from the other nodes "

@@ -110,7 +110,7 @@ def compare(output: str, version: Version, node: Machine) -> Comparison:
     return Comparison(
         differences=differences,
         not_shown=not_shown,
-        identity=_identity(node, sent, "\n".join(line for found in differences.values() for line in found)),
+        identity=_identity(node, sent, "\n".join(line for hunks in differences.values() for line in hunks)),
         skipped=visible(next(iter(Tag.NOT_TRIED.texts(lines)), "")),
     )
 
@@ -171,20 +171,22 @@ def _config_map(old: Mapping[str, str], new: Mapping[str, str]) -> Iterator[str]
     for key in sorted({*old, *new} & _KNOWN_KEYS):
         before, after = old.get(key, ""), new.get(key, "")
         if key in _YAML_KEYS:
-            found = difference(parsed_yaml(before), parsed_yaml(after), as_yaml)
+            lines = difference(parsed_yaml(before), parsed_yaml(after), as_yaml)
         else:
-            found = difference(before, after, as_text)
-        yield from (f"@@ {key}{line[2:]}" if line.startswith("@@") else line for line in found)
+            lines = difference(before, after, as_text)
+        yield from (f"@@ {key}{line[2:]}" if line.startswith("@@") else line for line in lines)
     was, will = ({key: text for key, text in data.items() if key not in _KNOWN_KEYS} for data in (old, new))
     yield from difference(was, will, diff.as_hidden_values)
 
 
 def _identity(node: Machine, sent: Mapping[tuple[str, str], str], shown: str) -> dict[str, str]:
-    found = {node.name: "<node>", node.address: "<address>"}
+    placeholders = {node.name: "<node>", node.address: "<address>"}
     for (name, _), encoded in sent.items():
         try:
             text = _decoded(encoded) if name in _MANIFESTS or name in _KUBELET_FILES else ""
         except ValueError:
             continue
-        found |= {match[1]: placeholder for pattern, placeholder in _IDENTITIES if (match := pattern.search(text))}
-    return {value: placeholder for value, placeholder in found.items() if value in shown}
+        placeholders |= {
+            match[1]: placeholder for pattern, placeholder in _IDENTITIES if (match := pattern.search(text))
+        }
+    return {value: placeholder for value, placeholder in placeholders.items() if value in shown}

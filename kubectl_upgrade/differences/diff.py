@@ -128,11 +128,11 @@ def difference(old: Any, new: Any, layout: Layout) -> tuple[str, ...]:
     before, after = list(layout(old, redactor)), list(layout(new, redactor))
     if max(len(before), len(after)) > _MAX_DOCUMENT_LINES:
         raise NotComparableError(f"it has more than {_MAX_DOCUMENT_LINES} lines")
-    found = [escape_for_terminal(line).replace("\n", "\\n") for line in _hunks(before, after)]
-    more = len(found) - MAX_LINES
+    lines = [escape_for_terminal(line).replace("\n", "\\n") for line in _hunks(before, after)]
+    more = len(lines) - MAX_LINES
     if more > 0:
-        return (*found[:MAX_LINES], f"@@ ({more} more lines are not shown)")
-    return tuple(found)
+        return (*lines[:MAX_LINES], f"@@ ({more} more lines are not shown)")
+    return tuple(lines)
 
 
 def _place(line: Line) -> tuple[str, ...]:
@@ -149,7 +149,7 @@ def _hunks(old: list[Line], new: list[Line]) -> Iterator[str]:
 
     def shown(line: Line, side: str) -> str:
         place = _place(line)
-        return _NUMBERED.sub(lambda found: mask(side, changes=(place, found[1]) not in unchanged), line.text)
+        return _NUMBERED.sub(lambda match: mask(side, changes=(place, match[1]) not in unchanged), line.text)
 
     for hunk in SequenceMatcher(None, old, new).get_grouped_opcodes(_CONTEXT):
         first = next([*old[a:b], *new[c:d]][0] for kind, a, b, c, d in hunk if kind != "equal")

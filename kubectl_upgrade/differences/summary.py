@@ -70,19 +70,19 @@ class Differences:
 
 def differences_of(plan: Plan, comparisons: Mapping[str, Comparison], *, before_run: bool) -> Differences:
     """Summarize the comparisons, which are given by step ID. `before_run`: they are those of `prepare`."""
-    found = Differences()
+    summary = Differences()
     for number, hop in enumerate(plan.hops):
         version = str(hop.to)
         if plan.is_rollback:
             why = "a rollback restores them from its backups"
-            found.omitted.append(NotShown(version=version, what=f"{_KUBELETS}, {_CONTROL_PLANES}", reason=why))
+            summary.omitted.append(NotShown(version=version, what=f"{_KUBELETS}, {_CONTROL_PLANES}", reason=why))
         elif number and before_run:
             why = "it starts from the result of the hop before it; the run's report will have its differences"
-            found.omitted.append(NotShown(version=version, what=f"the hop to {version}", reason=why))
+            summary.omitted.append(NotShown(version=version, what=f"the hop to {version}", reason=why))
         else:
             stages = list(zip(hop.stages, targets_of_hop(plan, hop), strict=True))
-            _OneHop(hop, stages, before_run).add_to(found, comparisons)
-    return found
+            _OneHop(hop, stages, before_run).add_to(summary, comparisons)
+    return summary
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ class _OneHop:
     stages: list[tuple[Stage, tuple[Target, ...]]]
     before_run: bool
 
-    def add_to(self, found: Differences, comparisons: Mapping[str, Comparison]) -> None:
+    def add_to(self, summary: Differences, comparisons: Mapping[str, Comparison]) -> None:
         version = str(self.hop.to)
         documents: defaultdict[str, dict[str, Comparison]] = defaultdict(dict)
         missing = defaultdict[tuple[str, str], list[str]](list, {gap: [] for gap in self._without_trial()})
@@ -108,16 +108,16 @@ class _OneHop:
             missing.pop((_CONFIG_MAPS, _NOT_REPORTED), None)
         for name in sorted(documents, key=lambda name: (name.startswith(CONFIG_MAP), name)):
             variants = _variants(version, name, documents[name])
-            for one in variants[:MAX_VARIANTS]:
-                (found.changed if one.lines else found.unchanged).append(one)
-            for one in variants[MAX_VARIANTS:]:
-                missing[name, f"only its {MAX_VARIANTS} most common differences are shown"] += one.nodes
-        found.omitted.extend(
+            for variant in variants[:MAX_VARIANTS]:
+                (summary.changed if variant.lines else summary.unchanged).append(variant)
+            for variant in variants[MAX_VARIANTS:]:
+                missing[name, f"only its {MAX_VARIANTS} most common differences are shown"] += variant.nodes
+        summary.omitted.extend(
             NotShown(version=version, what=what, nodes=tuple(sorted(nodes, key=natural_sort_key)), reason=why)
             for (what, why), nodes in missing.items()
         )
         if documents:
-            found.kept.extend([kept for kept in self._kept() if kept not in found.kept])
+            summary.kept.extend([kept for kept in self._kept() if kept not in summary.kept])
 
     def _kept(self) -> Iterator[Kept]:
         for stage, targets in self.stages:
@@ -188,4 +188,4 @@ def _anonymous(lines: Lines, identity: Mapping[str, str]) -> Lines:
         return lines
     values = "|".join(map(re.escape, sorted(identity, key=len, reverse=True)))
     pattern = re.compile(rf"(?<![\w.-])(?:{values})(?![\w.-])")
-    return tuple(pattern.sub(lambda found: identity[found[0]], line) for line in lines)
+    return tuple(pattern.sub(lambda match: identity[match[0]], line) for line in lines)

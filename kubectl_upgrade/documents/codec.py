@@ -150,7 +150,7 @@ def _kind(hint: Any) -> type:
 
 
 def _object(cls: Any) -> Decoder:
-    fields = {key: (one.name, decoder(one.type)) for one in fields_of(cls) for key in (one.spelling, one.key)}
+    fields = {key: (field.name, decoder(field.type)) for field in fields_of(cls) for key in (field.spelling, field.key)}
     known = [field.spelling for field in fields_of(cls)]
     required = [field for field in fields_of(cls) if field.required]
 
@@ -163,7 +163,7 @@ def _object(cls: Any) -> Decoder:
             if key in fields:
                 name, decode_part = fields[key]
                 if name in arguments:
-                    both = " and ".join(one for one, (other, _) in fields.items() if other == name)
+                    both = " and ".join(spelling for spelling, (other, _) in fields.items() if other == name)
                     problems.append(Problem((*where, key), f"{both} are the same field", "keep one", in_key=True))
                 arguments[name] = decode_part(part, (*where, key), problems)
             else:

@@ -125,14 +125,14 @@ def _unseen_outside_comments(text: str) -> re.Match[str] | None:
     would end the comment.
     """
     comment_end = 0
-    for found in _UNSEEN.finditer(text):
-        if found[0] != "\t" and category(found[0]) != "Cf":
-            return found
-        if found.start() < comment_end:  # examine each line only once
+    for match in _UNSEEN.finditer(text):
+        if match[0] != "\t" and category(match[0]) != "Cf":
+            return match
+        if match.start() < comment_end:  # examine each line only once
             continue
-        if not _COMMENT.match(text[text.rfind("\n", 0, found.start()) + 1 : found.start()]):
-            return found
-        comment_end = text.find("\n", found.start())
+        if not _COMMENT.match(text[text.rfind("\n", 0, match.start()) + 1 : match.start()]):
+            return match
+        comment_end = text.find("\n", match.start())
         if comment_end < 0:
             comment_end = len(text)
     return None

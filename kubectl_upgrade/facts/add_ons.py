@@ -110,12 +110,12 @@ def kube_proxy_gates(add_ons: AddOns) -> dict[str, Maybe[ComponentFlags]]:
     """Feature gates in kube-proxy's ConfigMap, which kubeadm keeps when it upgrades the add-on; empty if there is none,
     as kubeadm then leaves kube-proxy alone.
     """
-    found = add_ons.kube_proxy
-    if found is None:
+    config = add_ons.kube_proxy
+    if config is None:
         return {}
-    if isinstance(found, Broken):
-        return {"kube-proxy": Unknown(found.why)}
-    return {"kube-proxy": found if isinstance(found, Unknown) else proxy_gates(found)}
+    if isinstance(config, Broken):
+        return {"kube-proxy": Unknown(config.why)}
+    return {"kube-proxy": config if isinstance(config, Unknown) else proxy_gates(config)}
 
 
 def _kube_proxy_version(daemon_set: Json) -> Version | Unknown:
@@ -245,7 +245,7 @@ async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> 
 
     Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments.
     """
-    found = [
+    workloads = [
         *await cluster.list_mapped(DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
         *await cluster.list_mapped(DEPLOYMENTS, lambda obj: _Workload.of("Deployment", obj)),
     ]
@@ -256,10 +256,10 @@ async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> 
     )
     return UnmanagedAddOns(
         runtimes=tuple(f"{runtime} ({several(count, 'node')})" for runtime, count in sorted(runtimes.items())),
-        network=tuple(_describe(found, _NETWORK, "DaemonSet")),
-        storage=tuple(str(one) for one in found if any(map(_STORAGE.search, one.images))),
-        cloud=tuple(_describe(found, _CLOUD)),
-        kubeone=any(one.kubeone for one in found),
+        network=tuple(_describe(workloads, _NETWORK, "DaemonSet")),
+        storage=tuple(str(workload) for workload in workloads if any(map(_STORAGE.search, workload.images))),
+        cloud=tuple(_describe(workloads, _CLOUD)),
+        kubeone=any(workload.kubeone for workload in workloads),
     )
 
 
@@ -292,9 +292,9 @@ def _names_of(image: str, workload: _Workload) -> tuple[str, str]:
     return image, f"{project}/{image.rpartition('/')[2]}"
 
 
-def _describe(found: Sequence[_Workload], known: re.Pattern[str], kind: str = "") -> Iterator[str]:
+def _describe(workloads: Sequence[_Workload], known: re.Pattern[str], kind: str = "") -> Iterator[str]:
     """The workloads that run such an image, with the image."""
-    for one in found:
-        image = next((image for image in one.images if any(map(known.search, _names_of(image, one)))), "")
-        if image and kind in {"", one.kind}:
-            yield f"{'/'.join(image.partition('@')[0].split('/')[-2:])} ({one})"
+    for workload in workloads:
+        image = next((image for image in workload.images if any(map(known.search, _names_of(image, workload)))), "")
+        if image and kind in {"", workload.kind}:
+            yield f"{'/'.join(image.partition('@')[0].split('/')[-2:])} ({workload})"

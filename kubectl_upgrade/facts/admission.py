@@ -72,11 +72,11 @@ async def read_admission(
 
     `level`: from `pod_security_level`; `repository`: the registry of the cluster's images; `node`: a control plane.
     """
-    found = await asyncio.gather(*(_configurations(cluster, kind, place) for kind, place in _SETTINGS))
+    listings = await asyncio.gather(*(_configurations(cluster, kind, place) for kind, place in _SETTINGS))
     # one policy may be served as two versions
-    listed = dict(entry for entries in found if not isinstance(entries, Unknown) for entry in entries)
+    listed = dict(entry for entries in listings if not isinstance(entries, Unknown) for entry in entries)
     names = tuple(listed)
-    unlisted = tuple(names.reason for names in found if isinstance(names, Unknown))
+    unlisted = tuple(names.reason for names in listings if isinstance(names, Unknown))
     if not names and level == "privileged" and not unlisted:
         return Admission()
     dry_runs = await asyncio.gather(*(_dry_run(cluster, act) for act in _requests(repository, node)))
@@ -100,15 +100,15 @@ def pod_security_level(kube_system: Json, static_pods: Iterable[StaticPod]) -> s
 
 async def read_required_webhooks(cluster: Cluster) -> tuple[Webhook, ...]:
     """The webhooks with `failurePolicy: Fail`, as far as they may be listed."""
-    found = await asyncio.gather(*(_configurations(cluster, kind, REGISTERED) for kind in WEBHOOK_KINDS))
-    listed = (entry for entries in found if not isinstance(entries, Unknown) for entry in entries)
+    listings = await asyncio.gather(*(_configurations(cluster, kind, REGISTERED) for kind in WEBHOOK_KINDS))
+    listed = (entry for entries in listings if not isinstance(entries, Unknown) for entry in entries)
     return tuple(webhook for _, webhooks in listed for webhook in webhooks)
 
 
 def failed_webhook(message: str) -> str:
     """The name of the webhook that could not be called, according to this error of the API server; else empty."""
-    found = _FAILED_CALL.search(message)
-    return found["name"] if found else ""
+    match = _FAILED_CALL.search(message)
+    return match["name"] if match else ""
 
 
 async def _configurations(
@@ -177,9 +177,9 @@ async def _dry_run(cluster: Cluster, act: _Request) -> DryRun | None:
 def outcome_of(error: ApiError) -> tuple[Outcome, str]:
     """What a refused dry run means, and who decided it."""
     for outcome, words in _REFUSALS:
-        found = words.search(error.message)
-        if found is not None:
-            return outcome, found["by"]
+        match = words.search(error.message)
+        if match is not None:
+            return outcome, match["by"]
     if error.status in _NO_ANSWER:
         return "silent", ""
     # not an error of RBAC, so a built-in admission plugin refused it, such as a quota

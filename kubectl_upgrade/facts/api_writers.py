@@ -22,17 +22,17 @@ async def read_api_writers(
     cluster serves. Most clusters serve none of them.
     """
     groups = await if_there(cluster.get("/apis"), "get /apis") if group_versions else None
-    found: dict[str, Maybe[tuple[ApiWriter, ...]]] = {}
+    writers: dict[str, Maybe[tuple[ApiWriter, ...]]] = {}
     if groups is None or isinstance(groups, Unknown):
-        return found  # machine-deployments reports that the APIs are not known
+        return writers  # machine-deployments reports that the APIs are not known
     for group in groups["groups"]:
         served = [version["groupVersion"] for version in group["versions"]]
         for wanted in (version for version in served if version in group_versions):
             # a request to the old version would itself count as its use, so that one is the last resort
             versions = sorted(served, key=lambda version: version in group_versions)
             for resource in await _listable(cluster, wanted):
-                found[f"{resource} of {wanted}"] = await _writers(cluster, wanted, resource, versions)
-    return found
+                writers[f"{resource} of {wanted}"] = await _writers(cluster, wanted, resource, versions)
+    return writers
 
 
 async def _listable(cluster: Cluster, group_version: str) -> list[str]:
@@ -63,5 +63,5 @@ async def _writers(
             if isinstance(objects, Unknown):
                 # without the advice to use the roles of `rbac`, which do not cover alpha APIs
                 return Unknown(objects.reason.partition("; ")[0], needed=False)
-            return tuple(sorted(one for some in objects for one in some))
+            return tuple(sorted(writer for some in objects for writer in some))
     return ()

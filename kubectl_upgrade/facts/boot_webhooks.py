@@ -18,9 +18,9 @@ async def read_boot_webhooks(
     reader: WebhookReader, webhooks: Iterable[Webhook], daemons: Sequence[NetworkDaemon]
 ) -> tuple[BootWebhook, ...]:
     """Only those behind a Service with endpoints: a URL or an ExternalName is called over the node's own network."""
-    found = []
+    boot_webhooks = []
     routes: dict[str, Route] = {}
-    for webhook in (one for one in webhooks if one.service):
+    for webhook in (candidate for candidate in webhooks if candidate.service):
         needs = [need for daemon in daemons if (need := await _need(reader, webhook, daemon))]
         if not needs:
             continue
@@ -32,7 +32,7 @@ async def read_boot_webhooks(
             in_pod_network = not (servers.has_others or any(pod["spec"].get("hostNetwork") for pod in servers.pods))
             only_node = await _only_node(reader, servers.pods)
         routes = routes or await _read_routes(reader.cluster)
-        found.append(
+        boot_webhooks.append(
             BootWebhook(
                 name=webhook.name,
                 configuration=webhook.configuration,
@@ -43,7 +43,7 @@ async def read_boot_webhooks(
                 only_node=only_node,
             )
         )
-    return tuple(found)
+    return tuple(boot_webhooks)
 
 
 async def _need(reader: WebhookReader, webhook: Webhook, daemon: NetworkDaemon) -> BootNeed | None:
@@ -75,7 +75,7 @@ async def _read_routes(cluster: Cluster) -> dict[str, Route]:
 
 def _route(api_server: Json) -> Route:
     containers = api_server["spec"]["containers"]
-    words = (word for one in containers for key in ("command", "args") for word in one.get(key) or ())
+    words = (word for container in containers for key in ("command", "args") for word in container.get(key) or ())
     flags = {name: value.lower() for name, _, value in (word.partition("=") for word in words)}
     if "--egress-selector-config-file" in flags:
         return Route.EGRESS_SELECTOR

@@ -48,8 +48,8 @@ class _Request:
 async def read_unsigned_kubelets(cluster: Cluster) -> Maybe[tuple[str, ...]]:
     """Nodes whose newest request has neither been approved nor denied; Unknown when requests may not be listed."""
     asked = cluster.list_mapped(_REQUESTS, _request, fields=f"spec.signerName={_SIGNER}")
-    found = await if_there(asked, "list certificatesigningrequests")
-    return found if isinstance(found, Unknown) else _unsigned(found or ())
+    requests = await if_there(asked, "list certificatesigningrequests")
+    return requests if isinstance(requests, Unknown) else _unsigned(requests or ())
 
 
 def _unsigned(requests: Sequence[_Request]) -> tuple[str, ...]:
@@ -73,8 +73,8 @@ def _request(raw: Json) -> _Request | None:
 
 def unrenewed_serving_certificates(facts: Facts) -> tuple[str, ...]:
     """One line for the summary of a run; none if every kubelet that was asked rotates its serving certificate."""
-    found = ((name, host.certificates) for name, host in facts.hosts.items() if isinstance(host, HostFacts))
-    ends = [(one.serving_ends, name) for name, one in found if isinstance(one, Certificates) and one.serving_ends]
+    answers = ((name, host.certificates) for name, host in facts.hosts.items() if isinstance(host, HostFacts))
+    ends = [(pki.serving_ends, name) for name, pki in answers if isinstance(pki, Certificates) and pki.serving_ends]
     if not ends:
         return ()
     seconds, node = min(ends)

@@ -54,10 +54,10 @@ async def read_config_maps(cluster: Cluster) -> dict[str, Maybe[Settings]]:
     """The settings in each ConfigMap that exists."""
     names = (*_KEYS, _COREDNS)
     asked = (if_there(cluster.get(f"{_PATH}/{name}"), f"get the ConfigMap {name}") for name in names)
-    found = zip(names, await asyncio.gather(*asked), strict=True)
+    answers = zip(names, await asyncio.gather(*asked), strict=True)
     return {
         name: config_map if isinstance(config_map, Unknown) else settings_of(name, config_map)
-        for name, config_map in found
+        for name, config_map in answers
         if config_map is not None
     }
 
@@ -73,10 +73,10 @@ async def read_replaced_objects(cluster: Cluster) -> ReplacedObjects:
             return None
 
     async def hash_of(*paths: str) -> str | None:
-        found = await asyncio.gather(*(object_at(path) for path in paths))
-        if not any(found):
+        objects = await asyncio.gather(*(object_at(path) for path in paths))
+        if not any(objects):
             return None
-        parts = [one and (one.get("data") or one["spec"]["template"]["spec"]) for one in found]
+        parts = [obj and (obj.get("data") or obj["spec"]["template"]["spec"]) for obj in objects]
         return f"sha256:{sha256(_json(parts).encode()).hexdigest()}"
 
     kubeadm, kubelet, proxy, dns = await asyncio.gather(
@@ -94,54 +94,54 @@ def settings_of(name: str, config_map: Json) -> Maybe[Settings]:
     """
     try:
         if name == _COREDNS:
-            found = _joined(corefile_settings(config_map["data"]["Corefile"]))
+            settings = _joined(corefile_settings(config_map["data"]["Corefile"]))
         else:
-            found = _joined(_leaves(_document(config_map, _KEYS[name]), ""))
+            settings = _joined(_leaves(_document(config_map, _KEYS[name]), ""))
         if name == "kubeadm-config":
-            found = _without_ours(found, config_map)
-            if found.get(_HTTP_ENDPOINTS) == found.get("etcd.external.endpoints"):
-                found.pop(_HTTP_ENDPOINTS, None)
+            settings = _without_ours(settings, config_map)
+            if settings.get(_HTTP_ENDPOINTS) == settings.get("etcd.external.endpoints"):
+                settings.pop(_HTTP_ENDPOINTS, None)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         return Unknown(f"could not parse the ConfigMap {name}: {error}")
     defaults = _DEFAULTS.get(name, {})
     return {
         place: value
-        for place, value in found.items()
+        for place, value in settings.items()
         if place not in _VERSIONS and not re.fullmatch(defaults.get(place, "(?!)"), value)
     }
 
 
 def _document(config_map: Json, key: str) -> dict[str, Any]:
-    found = plain_yaml(config_map["data"][key], key)
-    if not isinstance(found, dict):
+    document = plain_yaml(config_map["data"][key], key)
+    if not isinstance(document, dict):
         raise TypeError(f"{key} is not a mapping")
-    return found
+    return document
 
 
-def _without_ours(found: dict[str, str], config_map: Json) -> dict[str, str]:
+def _without_ours(settings: dict[str, str], config_map: Json) -> dict[str, str]:
     """Without the emulated version and the etcd tag that a run of this tool has set, according to its annotations."""
     emulated, pin, tag = (
         json.dumps(emulated_value(emulation(config_map).line)),
         etcd_pin(config_map),
         "etcd.local.imageTag",
     )
-    found = {
+    settings = {
         place: value
-        for place, value in found.items()
+        for place, value in settings.items()
         if not (place.endswith(f".extraArgs.{EMULATED_VERSION}") and value == emulated)
     }
-    if pin.short_run_id and found.get(tag) == json.dumps(pin.set_to):
-        del found[tag]
-        found |= {} if pin.before == "none" else {tag: json.dumps(pin.before)}
-    return found
+    if pin.short_run_id and settings.get(tag) == json.dumps(pin.set_to):
+        del settings[tag]
+        settings |= {} if pin.before == "none" else {tag: json.dumps(pin.before)}
+    return settings
 
 
 def _joined(settings: Iterable[tuple[str, str]]) -> dict[str, str]:
     """An argument may come more than once."""
-    found: dict[str, str] = {}
+    joined: dict[str, str] = {}
     for place, value in settings:
-        found[place] = f"{found[place]} and {value}" if place in found else value
-    return found
+        joined[place] = f"{joined[place]} and {value}" if place in joined else value
+    return joined
 
 
 def _leaves(value: Any, place: str) -> Iterator[tuple[str, str]]:
@@ -149,7 +149,9 @@ def _leaves(value: Any, place: str) -> Iterator[tuple[str, str]]:
     if isinstance(value, dict):
         for key, below in value.items():
             yield from _leaves(below, f"{place}.{key}" if place else str(key))
-    elif isinstance(value, list) and value and all(isinstance(one, dict) and "name" in one for one in value):
+    elif (
+        isinstance(value, list) and value and all(isinstance(element, dict) and "name" in element for element in value)
+    ):
         # arguments, volumes and environment variables
         for entry in value:
             # kubeadm omits fields that are false or empty, such as a volume's readOnly

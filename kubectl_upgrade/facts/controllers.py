@@ -59,14 +59,14 @@ async def _read_jobs(cluster: Cluster, namespace: str = "", name: str = "") -> M
     """The Jobs that have not completed, by `namespace/name`: all of them, or one."""
     path = f"/apis/batch/v1/namespaces/{namespace}/jobs" if namespace else "/apis/batch/v1/jobs"
     listed = cluster.list_mapped(path, _job, shape=JobShape, fields=f"metadata.name={name}" if name else "")
-    found = await unless_forbidden(listed, "list jobs.batch")
-    return found if isinstance(found, Unknown) else dict(found)
+    jobs = await unless_forbidden(listed, "list jobs.batch")
+    return jobs if isinstance(jobs, Unknown) else dict(jobs)
 
 
 async def _read_stateful_sets(cluster: Cluster) -> Maybe[Mapping[str, StatefulSet]]:
     listed = cluster.list_mapped("/apis/apps/v1/statefulsets", _stateful_set, shape=StatefulSetShape)
-    found = await unless_forbidden(listed, "list statefulsets.apps")
-    return found if isinstance(found, Unknown) else dict(found)
+    stateful_sets = await unless_forbidden(listed, "list statefulsets.apps")
+    return stateful_sets if isinstance(stateful_sets, Unknown) else dict(stateful_sets)
 
 
 def _job(raw: Json) -> tuple[str, Job] | None:
@@ -91,7 +91,7 @@ def _job(raw: Json) -> tuple[str, Job] | None:
 def _action_on_eviction(rules: Collection[Json]) -> str:
     """The action of the first rule of a podFailurePolicy that an evicted pod matches."""
     for rule in rules:
-        conditions = {(one["type"], one.get("status", "True")) for one in rule.get("onPodConditions") or ()}
+        conditions = {(pattern["type"], pattern.get("status", "True")) for pattern in rule.get("onPodConditions") or ()}
         codes = rule.get("onExitCodes")
         matches = [(code in codes["values"]) == (codes["operator"] == "In") for code in _SIGNALLED] if codes else []
         # either signal may stop the container, so assume the worse one

@@ -61,6 +61,6 @@ def run_seconds(pod: Json, job: str, controllers: Controllers, now: datetime) ->
 
     `job`: `namespace/name` of its controller.
     """
-    found = None if isinstance(controllers.jobs, Unknown) else controllers.jobs.get(job)
-    left = [deadline.left(now) for deadline in (deadline_of(pod), found and found.deadline) if deadline]
+    job_facts = None if isinstance(controllers.jobs, Unknown) else controllers.jobs.get(job)
+    left = [deadline.left(now) for deadline in (deadline_of(pod), job_facts and job_facts.deadline) if deadline]
     return max(min(left), 0) + _ENFORCEMENT_SECONDS if left else 0

@@ -77,7 +77,7 @@ async def gather(
     (
         (namespace, ca, kubelets),
         (proxy, (nodes, virtual), pods, add_ons),
-        found,
+        machine_objects,
     ) = await asyncio.gather(
         asyncio.gather(
             api.get(NAMESPACE),
@@ -92,7 +92,7 @@ async def gather(
         ),
         read_machines(api),
     )
-    machines = await with_settings(api, objects_of_cluster(found, nodes))
+    machines = await with_settings(api, objects_of_cluster(machine_objects, nodes))
     # with external etcd there is no member to ask on a control plane
     usual = ("external-etcd" if name == "etcd" and config.etcd == "external" else name for name in ON_CONTROL_PLANES)
     hosts, (moving, budgets, controllers, volumes), (network, admission) = await asyncio.gather(
@@ -119,7 +119,7 @@ async def gather(
         virtual_nodes=virtual,
         static_pods=pods,
         hosts=hosts,
-        client_node=next((one.name for one in nodes if world.runs_on(Machine(one.name, one.internal_ip))), ""),
+        client_node=next((node.name for node in nodes if world.runs_on(Machine(node.name, node.internal_ip))), ""),
         add_ons=add_ons,
         network=network,
         unsigned_kubelets=await read_unsigned_kubelets(api) if kubelet_config.server_tls_bootstrap(kubelets) else (),
@@ -147,15 +147,15 @@ async def ask_for_images(world: World, facts: Facts, wanted: Iterable[str]) -> F
     again.
     """
     before = {name: host.images for name, host in facts.hosts.items() if isinstance(host, HostFacts)}
-    known = {image for found in before.values() if not isinstance(found, Unknown) for image in found}
+    known = {image for images in before.values() if not isinstance(images, Unknown) for image in images}
     question = images_question(image for image in wanted if image not in known)
     if not question:
         return facts
     machines = [Machine(node.name, node.internal_ip) for node in facts.control_planes if node.name in before]
     hosts = dict(facts.hosts)
     for name, host in (await probe_hosts(world.nodes, machines, question)).items():
-        found = host if isinstance(host, Unknown) else host.images
-        hosts[name] = replace(cast("HostFacts", hosts[name]), images=_together(before[name], found))
+        images = host if isinstance(host, Unknown) else host.images
+        hosts[name] = replace(cast("HostFacts", hosts[name]), images=_together(before[name], images))
     return replace(facts, hosts=hosts)
 
 
@@ -174,13 +174,13 @@ async def ask_others_for_objects(world: World, facts: Facts) -> Facts:
     for node in facts.control_planes:
         host = facts.hosts.get(node.name)
         if isinstance(host, HostFacts):
-            found = host.kubeadm_objects
-            if found == NOT_ASKED:
+            objects = host.kubeadm_objects
+            if objects == NOT_ASKED:
                 machine = Machine(node.name, node.internal_ip)
                 answer = (await probe_hosts(world.nodes, [machine], ("kubeadm-objects",)))[node.name]
-                found = answer if isinstance(answer, Unknown) else answer.kubeadm_objects
-                facts = replace(facts, hosts={**facts.hosts, node.name: replace(host, kubeadm_objects=found)})
-            if not isinstance(found, Unknown):
+                objects = answer if isinstance(answer, Unknown) else answer.kubeadm_objects
+                facts = replace(facts, hosts={**facts.hosts, node.name: replace(host, kubeadm_objects=objects)})
+            if not isinstance(objects, Unknown):
                 break
     return facts
 
@@ -220,12 +220,12 @@ async def _hosts(
     chosen = _chosen([node for node in objects if not node.control_plane and not node.windows], workers)
     if len(control_planes) > 1:
         wanted = _asked_on(wanted, "all", "control-planes", "one-control-plane")
-    one, others, on_workers = await asyncio.gather(
+    first, others, on_workers = await asyncio.gather(
         probe_nodes(world, control_planes[:1], wanted),
         probe_nodes(world, control_planes[1:], _asked_on(wanted, "all", "control-planes")),
         probe_nodes(world, chosen, _asked_on(wanted, "all")),
     )
-    hosts = one | others | on_workers
+    hosts = first | others | on_workers
     not_ready = [node for node in objects if not node.ready and isinstance(hosts.get(node.name), HostFacts)]
     for name, answer in (await probe_nodes(world, not_ready, ("health",))).items():
         health = answer if isinstance(answer, Unknown) else answer.health

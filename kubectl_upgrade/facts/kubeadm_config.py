@@ -34,9 +34,9 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
     """
     try:
         text = config_map["data"]["ClusterConfiguration"]
-        found = _parse(yaml.load(text, yaml.CSafeLoader))
+        config = _parse(yaml.load(text, yaml.CSafeLoader))
         return replace(
-            found,
+            config,
             etcd_pin=etcd_pin(config_map),
             emulation=emulation(config_map),
             why_not_emulating=why_not_emulating(text),
@@ -110,13 +110,13 @@ def _certificate_names(configuration: dict[str, Any]) -> Iterator[str]:
 
 
 def _emulated(configuration: dict[str, Any]) -> dict[str, str]:
-    found = {
+    versions = {
         component: emulated_line(value)
         for section, component in _COMPONENTS.items()
         for name, value in _arguments(_mapping(configuration.get(section) or {}, section))
         if name == EMULATED_VERSION
     }
-    return {component: line for component, line in found.items() if line}
+    return {component: line for component, line in versions.items() if line}
 
 
 def _needed_paths(configuration: dict[str, Any], etcd: dict[str, Any]) -> Iterator[str]:
@@ -133,7 +133,7 @@ def _needed_paths(configuration: dict[str, Any], etcd: dict[str, Any]) -> Iterat
 def _given(configuration: dict[str, Any], etcd: dict[str, Any]) -> tuple[ComponentFlags, ...]:
     """The flags that kubeadm writes into manifests, and its own feature gates, with their places in kubeadm-config."""
     sections = {name: _mapping(configuration.get(name) or {}, name) for name in _COMPONENTS}
-    found = [
+    given = [
         *(
             component_flags(_COMPONENTS[name], f"{name}.extraArgs", _arguments(section))
             for name, section in sections.items()
@@ -143,20 +143,20 @@ def _given(configuration: dict[str, Any], etcd: dict[str, Any]) -> tuple[Compone
             "kubeadm", "featureGates", (), settings(_mapping(configuration.get("featureGates") or {}, "featureGates"))
         ),
     ]
-    return tuple(one for one in found if one.flags or one.gates)
+    return tuple(place for place in given if place.flags or place.gates)
 
 
 def _extra_parts(configuration: dict[str, Any], etcd: dict[str, Any]) -> dict[str, tuple[str, ...]]:
     sections = {component: configuration.get(name) or {} for name, component in _COMPONENTS.items()} | {"etcd": etcd}
-    found = {
+    parts_by_component = {
         component: (
-            *(f"env {one.get('name')}" for one in section.get("extraEnvs") or ()),
-            *(f"volume {one.get('name')}" for one in section.get("extraVolumes") or ()),
-            *(f"mount {one.get('mountPath')}" for one in section.get("extraVolumes") or ()),
+            *(f"env {variable.get('name')}" for variable in section.get("extraEnvs") or ()),
+            *(f"volume {volume.get('name')}" for volume in section.get("extraVolumes") or ()),
+            *(f"mount {volume.get('mountPath')}" for volume in section.get("extraVolumes") or ()),
         )
         for component, section in sections.items()
     }
-    return {component: parts for component, parts in found.items() if parts}
+    return {component: parts for component, parts in parts_by_component.items() if parts}
 
 
 def _arguments(section: dict[str, Any]) -> list[tuple[str, str]]:

@@ -38,13 +38,13 @@ def with_etcd_tag(text: str, tag: str) -> str:
 
 def extra_args(text: str, component: str) -> dict[str, str]:
     """Return a component's extraArgs by name. The last value of a repeated name counts."""
-    return {str(one["name"]): str(one.get("value", "")) for one in _arguments(_load(text), component)}
+    return {str(argument["name"]): str(argument.get("value", "")) for argument in _arguments(_load(text), component)}
 
 
 def with_extra_args(text: str, component: str, changes: Mapping[str, str | None]) -> str:
     """Set these extraArgs of a component, and remove those whose value is None."""
     document = _load(text)
-    kept = [one for one in _arguments(document, component) if one["name"] not in changes]
+    kept = [argument for argument in _arguments(document, component) if argument["name"] not in changes]
     added = [CommentedMap(name=name, value=_string(value)) for name, value in changes.items() if value is not None]
     section = _section(document, SECTIONS[component])
     if kept or added:
@@ -74,10 +74,10 @@ def without_feature_gates(text: str, component: str, gates: Collection[str]) -> 
 def _drop_from_arguments(arguments: Any, gates: Collection[str]) -> None:
     """kubeadm.k8s.io/v1beta3 has a mapping, and v1beta4 a list in which a name may be repeated."""
     if isinstance(arguments, dict):
-        found = [(name, name, arguments, name) for name in arguments]
+        slots = [(name, name, arguments, name) for name in arguments]
     else:
-        found = [(index, one.get("name"), one, "value") for index, one in enumerate(arguments)]
-    for position, name, holder, key in reversed(found):
+        slots = [(index, argument.get("name"), argument, "value") for index, argument in enumerate(arguments)]
+    for position, name, holder, key in reversed(slots):
         if str(name).replace("_", "-") == "feature-gates":
             holder[key] = without_gates(str(holder.get(key, "")), gates)
             if not holder[key]:
@@ -107,7 +107,7 @@ def why_not_emulating(text: str) -> str:
     try:
         document = _load(text)
         for component in CONTROL_PLANE_COMPONENTS:
-            if any(one["name"] == EMULATED_VERSION for one in _arguments(document, component)):
+            if any(argument["name"] == EMULATED_VERSION for argument in _arguments(document, component)):
                 return f"{SECTIONS[component]}.extraArgs already has {EMULATED_VERSION}"
     except ValueError as error:
         return str(error)
@@ -115,10 +115,10 @@ def why_not_emulating(text: str) -> str:
 
 
 def _round_trip() -> YAML:
-    found = YAML()
-    found.preserve_quotes = True
-    found.width = 1 << 20
-    return found
+    parser = YAML()
+    parser.preserve_quotes = True
+    parser.width = 1 << 20
+    return parser
 
 
 def _load(text: str, kind: str = "ClusterConfiguration") -> CommentedMap:
@@ -146,18 +146,18 @@ def _mapping(value: object, name: str) -> CommentedMap:
 
 def _section(document: CommentedMap, path: str) -> CommentedMap:
     """Return the mapping at a path such as `etcd.local`, creating it if it is missing."""
-    found = document
+    section = document
     for key in path.split("."):
-        if found.get(key) is None:
-            _set(found, key, CommentedMap())
-        found = _mapping(found[key], path)
-    return found
+        if section.get(key) is None:
+            _set(section, key, CommentedMap())
+        section = _mapping(section[key], path)
+    return section
 
 
 def _arguments(document: CommentedMap, component: str) -> list[Any]:
-    found = _section(document, SECTIONS[component]).get("extraArgs") or []
-    if isinstance(found, list) and all(isinstance(one, dict) and "name" in one for one in found):
-        return found
+    arguments = _section(document, SECTIONS[component]).get("extraArgs") or []
+    if isinstance(arguments, list) and all(isinstance(argument, dict) and "name" in argument for argument in arguments):
+        return arguments
     raise ValueError(f"{SECTIONS[component]}.extraArgs is not a list of names and values, as in kubeadm.k8s.io/v1beta4")
 
 

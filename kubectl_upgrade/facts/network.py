@@ -27,7 +27,7 @@ async def _read(cluster: Cluster, nodes: Sequence[str]) -> PodNetwork:
         cluster.list_mapped(DAEMON_SETS, _if_network), _pods(cluster, "kube-system", DNS_LABEL)
     )
     return PodNetwork(
-        daemons=tuple([await _daemon(cluster, one, nodes) for one in daemon_sets]),
+        daemons=tuple([await _daemon(cluster, daemon_set, nodes) for daemon_set in daemon_sets]),
         dns_pods=len(dns),
         unready_dns=tuple(_fault(pod) for pod in dns if not is_ready(pod)),
     )
@@ -76,5 +76,5 @@ def _fault(pod: Json) -> str:
     """With the pod's status, much as `kubectl get pods` shows it."""
     status = pod.get("status", {})
     containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-    reasons = (one.get("state", {}).get("waiting", {}).get("reason") for one in containers)
+    reasons = (container.get("state", {}).get("waiting", {}).get("reason") for container in containers)
     return visible(f"{pod_name(pod)} is not Ready ({next(filter(None, reasons), status.get('phase', 'Pending'))})")

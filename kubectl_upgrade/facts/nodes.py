@@ -27,7 +27,9 @@ def known_nodes(nodes: Sequence[NodeObject]) -> KnownNodes:
         for node in nodes
         if node.internal_ip and not node.windows
     }
-    return KnownNodes(tuple(one for one in roles if roles[one]), tuple(one for one in roles if not roles[one]))
+    return KnownNodes(
+        tuple(machine for machine in roles if roles[machine]), tuple(machine for machine in roles if not roles[machine])
+    )
 
 
 async def read_nodes(cluster: Cluster, labels: str = "") -> tuple[NodeObject, ...]:
@@ -39,9 +41,9 @@ async def read_nodes(cluster: Cluster, labels: str = "") -> tuple[NodeObject, ..
 
 async def read_nodes_apart(cluster: Cluster, labels: str = "") -> tuple[tuple[NodeObject, ...], tuple[str, ...]]:
     """Like read_nodes, but also return the names of virtual nodes, which have no real kubelet."""
-    found = await cluster.list_mapped(_PATH, _real_or_name, shape=NodeShape, labels=labels)
-    real = [node for node in found if isinstance(node, NodeObject)]
-    virtual = [name for name in found if isinstance(name, str)]
+    listed = await cluster.list_mapped(_PATH, _real_or_name, shape=NodeShape, labels=labels)
+    real = [node for node in listed if isinstance(node, NodeObject)]
+    virtual = [name for name in listed if isinstance(name, str)]
     return tuple(sorted(real, key=lambda node: node.name)), tuple(sorted(virtual))
 
 

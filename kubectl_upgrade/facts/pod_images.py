@@ -29,7 +29,7 @@ async def read_pod_images(cluster: Cluster) -> Maybe[tuple[PodImage, ...]]:
 
 async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
     pods = await cluster.list_mapped("/api/v1/pods", _uses, shape=PodImagesShape)
-    uses = {use for found in pods for use in found}
+    uses = {use for pod_uses in pods for use in pod_uses}
     nodes = defaultdict[str, set[str]](set)
     # by default, a Node lists only its 50 largest images
     for use in uses:
@@ -53,8 +53,14 @@ def _uses(pod: Json) -> list[_Use] | None:
     has_label = labels.get("tier") == "control-plane" or labels.get("k8s-app") in {"kube-proxy", "kube-dns"}
     of_kubeadm = has_label and pod["metadata"]["namespace"] == "kube-system"
     return [
-        _Use(one.get("image", ""), spec["nodeName"], one.get("imagePullPolicy") == "Always", of_kubeadm, must_move(pod))
-        for one in (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
+        _Use(
+            container.get("image", ""),
+            spec["nodeName"],
+            container.get("imagePullPolicy") == "Always",
+            of_kubeadm,
+            must_move(pod),
+        )
+        for container in (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
     ]
 
 

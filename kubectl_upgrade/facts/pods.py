@@ -103,7 +103,9 @@ def _expected_start_seconds(pod: Json) -> int:
     allowed, status = probe_seconds(pod), pod.get("status", {})
     if not (allowed and is_ready(pod)):
         return allowed
-    ready_at = next(one.get("lastTransitionTime") for one in status["conditions"] if one["type"] == "Ready")
+    ready_at = next(
+        condition.get("lastTransitionTime") for condition in status["conditions"] if condition["type"] == "Ready"
+    )
     if not (ready_at and status.get("startTime")):
         return allowed
     took = int((datetime.fromisoformat(ready_at) - datetime.fromisoformat(status["startTime"])).total_seconds())
@@ -186,10 +188,10 @@ def by_namespace(matchers: Maybe[Sequence[PdbMatcher]]) -> dict[str, list[PdbMat
     """Group PodDisruptionBudgets by namespace. Empty if they could not be read."""
     if isinstance(matchers, Unknown):
         return {}
-    found: dict[str, list[PdbMatcher]] = {}
+    grouped: dict[str, list[PdbMatcher]] = {}
     for matcher in matchers:
-        found.setdefault(matcher.budget.namespace, []).append(matcher)
-    return found
+        grouped.setdefault(matcher.budget.namespace, []).append(matcher)
+    return grouped
 
 
 def pdb_matcher(raw: Json) -> PdbMatcher:
@@ -276,8 +278,8 @@ async def read_static_pods(cluster: Cluster, node: str = "") -> tuple[StaticPod,
 async def read_advertised_endpoint(cluster: Cluster) -> str:
     """The host:port of an API server, from kubeadm's annotation; empty when no pod has it."""
     pods = await cluster.list(_SYSTEM_PODS, labels="component=kube-apiserver")
-    found = [(pod["metadata"].get("annotations") or {}).get(_ADVERTISED, "") for pod in pods]
-    return next(filter(None, sorted(found)), "")
+    endpoints = [(pod["metadata"].get("annotations") or {}).get(_ADVERTISED, "") for pod in pods]
+    return next(filter(None, sorted(endpoints)), "")
 
 
 def static_pod(raw: Json) -> StaticPod:

@@ -30,18 +30,18 @@ async def probe_hosts(
     gate = asyncio.Semaphore(AT_ONCE)
     read = _steady_clock(clock) if clock else None
 
-    async def one(machine: Machine) -> Maybe[HostFacts]:
+    async def probe(machine: Machine) -> Maybe[HostFacts]:
         async with gate:
             try:
                 before = read() if read else 0
-                found = host_facts(await nodes.probe(machine, facts), facts)
-                return replace(found, asked=(before, read())) if read else found
+                host = host_facts(await nodes.probe(machine, facts), facts)
+                return replace(host, asked=(before, read())) if read else host
             except LoginError as error:
                 return FailedLogin(error.message, error=error)
             except AccessError as error:
                 return Unknown(error.message)
 
-    answers = await asyncio.gather(*map(one, machines))
+    answers = await asyncio.gather(*map(probe, machines))
     return {machine.name: answer for machine, answer in zip(machines, answers, strict=True)}
 
 

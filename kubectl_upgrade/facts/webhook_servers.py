@@ -29,8 +29,8 @@ _TO_EVICT = (rules.EVICTION, rules.POD_STATUS)
 
 async def read_served_webhooks(reader: WebhookReader, webhooks: Iterable[Webhook]) -> tuple[ServedWebhook, ...]:
     """Those that concern drains, and that only have pods which drains evict."""
-    found = [await reader.served(one) for one in webhooks if one.service and one.concerns_drains]
-    return tuple(filter(None, found))
+    served = [await reader.served(webhook) for webhook in webhooks if webhook.service and webhook.concerns_drains]
+    return tuple(filter(None, served))
 
 
 class Servers(NamedTuple):
@@ -113,21 +113,21 @@ class WebhookReader:
         requests: list[tuple[Need, Request, str, Mapping[str, str]]] = [
             *((Need.NODES, request, "", node.labels) for request in rules.NODE_UPDATES for node in nodes),
             (Need.LEASES, rules.LEASE_UPDATE, "kube-system", {}),
-            *((Need.EVICTIONS, one, space, {}) for one in _TO_EVICT for space in evicted),
+            *((Need.EVICTIONS, request, space, {}) for request in _TO_EVICT for space in evicted),
             (Need.OWN_CREATION, rules.POD_CREATION, own, labels),
             (Need.OWN_START, rules.BINDING, own, {}),
             (Need.OWN_START, rules.POD_STATUS, own, labels),
         ]
         if moving_pod(pods[0], ()).kind == STATEFUL_SET:  # its replacement has the same name
             requests.append((Need.OWN_CREATION, rules.POD_DELETION, own, labels))
-        found: dict[Need, bool] = {}
+        intercepted: dict[Need, bool] = {}
         for need, request, namespace, of_object in requests:
-            if found.get(need) or not (webhook.has_rule_for(request) and webhook.selects(of_object)):
+            if intercepted.get(need) or not (webhook.has_rule_for(request) and webhook.selects(of_object)):
                 continue
             selected = await self.selects_namespace(webhook, namespace)
             if selected is not False:
-                found[need] = selected is True and not webhook.is_conditional
-        return found
+                intercepted[need] = selected is True and not webhook.is_conditional
+        return intercepted
 
     async def _other_namespaces(self, webhook: Webhook, pods: Sequence[Json]) -> Sequence[str]:
         """The namespaces of the pods that a drain evicts together with the webhook's last one."""
@@ -140,15 +140,18 @@ class WebhookReader:
 
         on_node = f"spec.nodeName={pods[0]['spec']['nodeName']},{UNFINISHED}"
         listed = self.cluster.list_mapped("/api/v1/pods", namespace, shape=PodShape, fields=on_node)
-        found = await unless_forbidden(listed, "list pods in all namespaces")
-        return () if isinstance(found, Unknown) else sorted(set(found))
+        namespaces = await unless_forbidden(listed, "list pods in all namespaces")
+        return () if isinstance(namespaces, Unknown) else sorted(set(namespaces))
 
     async def selects_namespace(self, webhook: Webhook, name: str) -> bool | None:
         """None if that depends on labels that cannot be read. No namespaceSelector excludes a cluster-scoped object."""
         if not name:
             return True
         raw = webhook.raw.get("namespaceSelector") or {}
-        keys = {*(raw.get("matchLabels") or ()), *(one["key"] for one in raw.get("matchExpressions") or ())}
+        keys = {
+            *(raw.get("matchLabels") or ()),
+            *(expression["key"] for expression in raw.get("matchExpressions") or ()),
+        }
         labels = {_NAME_LABEL: name}
         if keys - labels.keys():
             if name not in self._namespaces:
@@ -163,7 +166,7 @@ class WebhookReader:
 
 def _ready_targets(slices: Iterable[Json]) -> Iterator[str]:
     """The name of each Ready endpoint's pod; empty for one that is no pod."""
-    for endpoint in (endpoint for one in slices for endpoint in one.get("endpoints") or ()):
+    for endpoint in (endpoint for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()):
         if (endpoint.get("conditions") or {}).get("ready") is not False:
             target = endpoint.get("targetRef") or {}
             yield target["name"] if target.get("kind") == "Pod" else ""

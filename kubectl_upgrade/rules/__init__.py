@@ -79,8 +79,10 @@ def etcd_after(member: Version, current: Version, later: Version) -> Version:
 
 def missed_conversions(kubelet: Version, target: Version) -> tuple[KubeletConversion, ...]:
     """The conversions that a node would miss if this kubelet were replaced directly by the target's."""
-    found = (conversion for rules in rules_between(kubelet, target) for conversion in rules.kubelet_conversions)
-    return tuple(conversion for conversion in found if _order(conversion.required_by) <= (target.major, target.minor))
+    conversions = (conversion for rules in rules_between(kubelet, target) for conversion in rules.kubelet_conversions)
+    return tuple(
+        conversion for conversion in conversions if _order(conversion.required_by) <= (target.major, target.minor)
+    )
 
 
 def may_skip_drain(kubelet: Version, to: Version) -> bool:
@@ -155,9 +157,9 @@ def needed_images(config: ImageSettings, version: Version, listed: Mapping[str, 
     own = list(CONTROL_PLANE_COMPONENTS)
     if not config.proxy_disabled:
         own.append("kube-proxy")
-    found = [f"{repository}/{name}:{version}" for name in own]
-    found += [f"{_repositories(config)[name]}:{tag}" for name, tag in _tags(config, version, listed).items() if tag]
-    return tuple(found)
+    images = [f"{repository}/{name}:{version}" for name in own]
+    images += [f"{_repositories(config)[name]}:{tag}" for name, tag in _tags(config, version, listed).items() if tag]
+    return tuple(images)
 
 
 def is_worker_image(image: str) -> bool:

@@ -18,5 +18,5 @@ def permanent_gates(component: str, current: Version, target: Version) -> Iterat
 
 def droppable_gates(given: ComponentFlags, current: Version, target: Version) -> tuple[RemovedGate, ...]:
     """Those of them that these settings have with that value."""
-    found = permanent_gates(given.component, current, target)
-    return tuple(one for one in found if one.gate in given.gates and one.value is (one.gate not in given.off))
+    permanent = permanent_gates(given.component, current, target)
+    return tuple(rule for rule in permanent if rule.gate in given.gates and rule.value is (rule.gate not in given.off))

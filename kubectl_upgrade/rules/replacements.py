@@ -17,7 +17,7 @@ def replaced_flags(current: Version, target: Version) -> tuple[ReplacedFlag, ...
 
 def needed_replacements(config: KubeadmConfig, current: Version, target: Version) -> tuple[ReplacedFlag, ...]:
     """Those of them that kubeadm-config sets. An etcd with a pinned tag is not upgraded, so its flags stay."""
-    given = {(one.component, flag) for one in config.given for flag in one.flags}
+    given = {(setting.component, flag) for setting in config.given for flag in setting.flags}
     pinned = "" if config.etcd_image_tag == "none" else "etcd"
     rules = replaced_flags(current, target)
     return tuple(rule for rule in rules if (rule.component, rule.flag) in given and rule.component != pinned)
@@ -36,6 +36,6 @@ def argument_changes(arguments: Mapping[str, str], rules: Iterable[ReplacedFlag]
         entries = (entry.strip().partition("=") for entry in arguments.get(rule.by, "").split(",") if entry)
         gates = {gate: value for gate, _, value in entries}
         defaults = gates or ({rule.default_gate: "true"} if rule.default_gate else {})
-        merged = defaults | {one.gate: arguments[one.flag] for one in used if one.by == rule.by} | gates
+        merged = defaults | {other.gate: arguments[other.flag] for other in used if other.by == rule.by} | gates
         changes[rule.by] = ",".join(f"{gate}={value}" for gate, value in merged.items())
     return changes

@@ -77,17 +77,17 @@ def host_names(der: bytes) -> tuple[str, ...]:
     extensions = [
         extension for tag, part in parts if tag == _EXTENSIONS for _, extension in _elements(_elements(part)[0][1])
     ]
-    found = []
+    names = []
     for extension in extensions:
         (_, kind), *_, (_, value) = _elements(extension)
         if kind != _ALTERNATIVE_NAMES:
             continue
         for tag, name in _elements(_elements(value)[0][1]):
             if tag == _DNS_NAME:
-                found.append(name.decode("ascii"))
+                names.append(name.decode("ascii"))
             elif tag == _IP_ADDRESS:
-                found.append(str(ip_address(name)))
-    return tuple(found)
+                names.append(str(ip_address(name)))
+    return tuple(names)
 
 
 def _fields(der: bytes) -> tuple[bytes, bytes]:
@@ -100,7 +100,7 @@ def _fields(der: bytes) -> tuple[bytes, bytes]:
 
 def _elements(der: bytes) -> list[tuple[int, bytes]]:
     """Tag and content of each."""
-    found = []
+    elements = []
     at = 0
     while at < len(der):
         tag, length, at = der[at], der[at + 1], at + 2
@@ -109,15 +109,15 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
             length, at = int.from_bytes(der[at : at + size]), at + size
         if at + length > len(der):
             raise ValueError("a certificate is truncated")
-        found.append((tag, der[at : at + length]))
+        elements.append((tag, der[at : at + length]))
         at += length
-    return found
+    return elements
 
 
 def _time(tag: int, content: bytes) -> int:
     if tag not in _FORMATS:
         raise ValueError(f"a time in a certificate has tag {tag:#x}")
-    found = datetime.strptime(content.decode("ascii"), _FORMATS[tag]).replace(tzinfo=UTC)
-    if tag == _UTC_TIME and found.year >= _PIVOT:
-        found = found.replace(year=found.year - _CENTURY)
-    return int(found.timestamp())
+    moment = datetime.strptime(content.decode("ascii"), _FORMATS[tag]).replace(tzinfo=UTC)
+    if tag == _UTC_TIME and moment.year >= _PIVOT:
+        moment = moment.replace(year=moment.year - _CENTURY)
+    return int(moment.timestamp())

@@ -23,7 +23,7 @@ def containerd(lines: Lines) -> Containerd:
         unread=lines.all("unread"),
         package="".join(lines.all("package")),
         installed="".join(lines.all("installed")),
-        offered=tuple(one.bare for one in sorted(map(Version.parse, lines.all("offered")), reverse=True)),
+        offered=tuple(offer.bare for offer in sorted(map(Version.parse, lines.all("offered")), reverse=True)),
         checksum=checksum,
         download_error="".join(lines.all("download-error")),
         obstacles=lines.all("obstacle"),

@@ -80,8 +80,8 @@ def external_etcd(lines: Lines) -> tuple[EtcdEndpoint, ...]:
 @parser
 def etcd_services(lines: Lines) -> tuple[EtcdService, ...]:
     """The etcd members that run on a node outside Kubernetes."""
-    found = (line.split(" ") for line in lines.all("service"))
-    return tuple(EtcdService(peer_url=url, voting=int(voting)) for voting, url in found)
+    services = (line.split(" ") for line in lines.all("service"))
+    return tuple(EtcdService(peer_url=url, voting=int(voting)) for voting, url in services)
 
 
 @parser

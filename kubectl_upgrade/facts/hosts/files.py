@@ -26,13 +26,13 @@ def first_document(content: str | bytes, what: str) -> Any:
     """Read YAML or JSON as Kubernetes does, which ignores all documents but the first."""
     try:
         too_large = _aliased(content) > _MAX_ALIASED
-        found = None if too_large else next(yaml.load_all(content, yaml.CSafeLoader), None)
+        document = None if too_large else next(yaml.load_all(content, yaml.CSafeLoader), None)
     except (yaml.YAMLError, ValueError) as error:
         # the parser's message might quote a secret
         raise UnreadableError(f"{what} is not valid YAML or JSON") from error
     if too_large:
         raise UnreadableError(f"{what} has YAML aliases that are recursive, or that expand to more than 1 MiB")
-    return found
+    return document
 
 
 def _aliased(content: str | bytes) -> float:
@@ -71,14 +71,14 @@ class NodeFile:
     def documents(self) -> list[Any]:
         """All its documents, as kubeadm reads a patch."""
         try:
-            return [one for one in yaml.load_all(self.content, yaml.CSafeLoader) if one is not None]
+            return [document for document in yaml.load_all(self.content, yaml.CSafeLoader) if document is not None]
         except (yaml.YAMLError, ValueError) as error:
             raise UnreadableError(f"{self.path} is not valid YAML or JSON") from error
 
     def mapping(self) -> dict[str, Any]:
         """Its first document, which must be an object; empty for an empty file."""
-        found = first_document(self.content, self.path)
-        return self.object({} if found is None else found)
+        document = first_document(self.content, self.path)
+        return self.object({} if document is None else document)
 
     def object(self, value: object) -> dict[str, Any]:
         """Return a part of this file that must be an object."""
@@ -90,8 +90,8 @@ class NodeFile:
 def files(lines: Lines, kind: str) -> list[NodeFile]:
     """The files in lines `KIND BASE64 PATH`, in the order in which kubeadm and the kubelet walk a directory."""
     pairs = (line.split(" ", 1) for line in lines.all(kind))
-    found = (NodeFile(path, b64decode(content.removeprefix("-"), validate=True)) for content, path in pairs)
-    return sorted(found, key=lambda file: file.path.split("/"))
+    node_files = (NodeFile(path, b64decode(content.removeprefix("-"), validate=True)) for content, path in pairs)
+    return sorted(node_files, key=lambda file: file.path.split("/"))
 
 
 def patches(lines: Lines, target: str) -> Iterator[tuple[NodeFile, str]]:

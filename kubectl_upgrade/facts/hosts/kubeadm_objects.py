@@ -29,20 +29,20 @@ def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
     """
     managed = dict(line.split(" ", 1) for line in lines.all("managed"))
     managers = {name: json.loads(f"{text.rstrip(',')}}}").get("managedFields", ()) for name, text in managed.items()}
-    found: dict[str, tuple[list[str], list[str]]] = {}
+    changes: dict[str, tuple[list[str], list[str]]] = {}
     keys: dict[str, list[str]] = {}
     for side, word in enumerate(("lost", "back")):
         for line in lines.all(word):
             name, setting = line.split(" ", 1)
             *path, value = setting.split("\t")
-            found.setdefault(name, ([], []))[side].append(value)
+            changes.setdefault(name, ([], []))[side].append(value)
             keys.setdefault(name, path)
     # a different kubeadm version adds its own fields, so their absence is not a manual edit
     exact = not lines.all("other-version")
     absent = (line.partition(" ") for line in lines.all("absent"))
     changed = tuple(
         _difference(name, now, later, _last_manager(keys[name], managers["/".join(name.split("/")[:2])]) if now else "")
-        for name, (now, later) in found.items()
+        for name, (now, later) in changes.items()
         if now or exact
     )
     return (*changed, *(Difference(what=f"{name}{ABSENT}", now=None, later=taken) for name, _, taken in absent))
@@ -76,7 +76,7 @@ def _last_manager(path: list[str], managers: list[Json]) -> str:
     """
     if not managers:
         return "unknown user"
-    for manager in sorted(managers, key=lambda one: str(one.get("time")), reverse=True):
+    for manager in sorted(managers, key=lambda entry: str(entry.get("time")), reverse=True):
         if manager["manager"] not in _SYSTEM_MANAGERS and _sets(manager.get("fieldsV1") or {}, path):
             return f"{manager['manager']}, {str(manager.get('time'))[:10]}"
     return ""

@@ -63,8 +63,8 @@ def _patched(lines: Lines) -> tuple[str, ...]:
 def _unread(written: Mapping[str, str], read: Mapping[str, str], encoded: str) -> tuple[Difference, ...]:
     """The changes that kubeadm would make to its own file, and that the file which the kubelet reads lacks."""
     rendered = _configuration(encoded)
-    changed = {one.what for one in _differences(written or rendered, rendered, "")}
-    return tuple(one for one in _differences(read, rendered, "") if one.what in changed)
+    changed = {difference.what for difference in _differences(written or rendered, rendered, "")}
+    return tuple(difference for difference in _differences(read, rendered, "") if difference.what in changed)
 
 
 def _configuration(encoded: str) -> dict[str, str]:

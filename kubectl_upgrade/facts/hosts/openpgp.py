@@ -77,8 +77,8 @@ def _self_signature(key: _SignedKey, fingerprint: bytes) -> dict[int, bytes]:
     for body in key[1]:
         if body[:1] == _VERSION and body[1] in _SELF_SIGNATURES:
             hashed, rest = _area(body[4:])
-            found = _area(rest)[0] | hashed
-            if found.get(_ISSUER, found.get(_ISSUER_FINGERPRINT, b""))[-8:] == fingerprint[-8:]:
+            subpackets = _area(rest)[0] | hashed
+            if subpackets.get(_ISSUER, subpackets.get(_ISSUER_FINGERPRINT, b""))[-8:] == fingerprint[-8:]:
                 own.append(hashed)
     return max(own, key=lambda subpackets: subpackets.get(_CREATED, b""), default={})
 
@@ -86,11 +86,11 @@ def _self_signature(key: _SignedKey, fingerprint: bytes) -> dict[int, bytes]:
 def _area(data: bytes) -> tuple[dict[int, bytes], bytes]:
     """The subpackets at the start of `data` by type, and what follows them."""
     area, rest = _split(data[2:], int.from_bytes(data[:2]))
-    found = {}
+    subpackets = {}
     while area:
         subpacket, area = _sized(area)
-        found[subpacket[0] & 0x7F] = subpacket[1:]
-    return found, rest
+        subpackets[subpacket[0] & 0x7F] = subpacket[1:]
+    return subpackets, rest
 
 
 def _packets(data: bytes) -> Iterator[tuple[int, bytes]]:

@@ -50,7 +50,7 @@ def offers(lines: Lines) -> Offers:
     for package, revision in listed:
         if (version := package_version(revision)) is not None:
             by_version.setdefault(version, set()).add(package)
-    found = Offers(
+    offered = Offers(
         versions=tuple(sorted(version for version, names in by_version.items() if len(names) > 1)),
         partly={version: min(names) for version, names in by_version.items() if len(names) == 1},
         incomplete={Version.parse(version): files for version, files in _reasons(lines.all("incomplete")).items()},
@@ -64,9 +64,9 @@ def offers(lines: Lines) -> Offers:
     )
     if listed and not by_version:
         raise ValueError(f"no version among {sorted({revision for _, revision in listed})}")
-    if found == Offers(versions=()):
+    if offered == Offers(versions=()):
         raise ValueError("no repository of this node offers kubeadm")
-    return found
+    return offered
 
 
 def _repository_key(lines: Lines) -> RepositoryKey | None:
@@ -114,14 +114,14 @@ def images_question(images: Iterable[str]) -> tuple[str, ...]:
 @parser
 def images(lines: Lines) -> dict[str, ImageSeen]:
     """Whether a node can pull images, by image: `registry.k8s.io/etcd:3.6.5-0`."""
-    found = {}
+    seen = {}
     for state in IMAGE_STATES:
         for line in lines.all(state):
             image, _, why = line.partition(" ")
-            found[image] = ImageSeen(state, why)
-    if not found:
+            seen[image] = ImageSeen(state, why)
+    if not seen:
         raise ValueError("no image was asked for")
-    return found
+    return seen
 
 
 @parser

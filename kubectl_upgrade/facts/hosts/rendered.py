@@ -44,7 +44,7 @@ def rendered(lines: Lines) -> Rendered:
         else ()
         for component, text in wanted.items()
     }
-    differing = {manifest_setting(component, one.what) for component, found in differences.items() for one in found}
+    differing = {manifest_setting(component, edit.what) for component, edits in differences.items() for edit in edits}
     return Rendered(
         kubeadm=kubeadm,
         cluster=cluster,
@@ -77,8 +77,8 @@ def _earlier_etcd(manifest: str, rendered: str) -> str:
     if not manifest or not rendered:
         return ""
     here, there = (manifest_parts(text, "etcd").get("image", ("",))[0] for text in (manifest, rendered))
-    found, wanted = image_version(here), image_version(there)
-    return there.rpartition(":")[2] if found is not None and wanted is not None and wanted < found else ""
+    current, wanted = image_version(here), image_version(there)
+    return there.rpartition(":")[2] if current is not None and wanted is not None and wanted < current else ""
 
 
 def _names(texts: Mapping[str, str]) -> str:
@@ -86,8 +86,8 @@ def _names(texts: Mapping[str, str]) -> str:
 
 
 def _texts(lines: Lines, key: str) -> dict[str, str]:
-    found = (line.split(" ") for line in lines.all(key))
-    return {component: base64.b64decode(text, validate=True).decode() for component, text in found}
+    pairs = (line.split(" ") for line in lines.all(key))
+    return {component: base64.b64decode(text, validate=True).decode() for component, text in pairs}
 
 
 def _differences(manifest: Parts, rendered: Parts, component: str) -> Iterator[Difference]:
@@ -107,9 +107,9 @@ def _keeps_etcd_image(here: str, there: str) -> bool:
     """Whether kubeadm keeps etcd's image: it never installs an older one than the manifest has
     (performEtcdStaticPodUpgrade).
     """
-    found, wanted = image_version(here), image_version(there)
+    current, wanted = image_version(here), image_version(there)
     same = here.partition("@")[0].rpartition(":")[0] == there.partition("@")[0].rpartition(":")[0]
-    return same and found is not None and wanted is not None and found >= wanted
+    return same and current is not None and wanted is not None and current >= wanted
 
 
 def _is_plain(parts: Parts) -> bool:

@@ -88,11 +88,11 @@ _NAME = re.compile(rf"[0-9a-f]{{8}}-{VERSION.regex}(\.partial)?")
 @parser
 def backups(lines: Lines) -> tuple[Backup, ...]:
     """The backups on a control plane, oldest first."""
-    found = [_backup(*line.split(" ")) for line in lines.all("backup")]
-    found += [_incomplete(*line.split(" ")) for line in lines.all("incomplete")]
+    listed = [_backup(*line.split(" ")) for line in lines.all("backup")]
+    listed += [_incomplete(*line.split(" ")) for line in lines.all("incomplete")]
     on_demand, uploads = set(lines.all("on-demand")), set(lines.all("uploads"))
-    found = [replace(one, on_demand=one.name in on_demand, uploads=one.name in uploads) for one in found]
-    return tuple(sorted((one for one in found if _NAME.fullmatch(one.name)), key=lambda one: one.made))
+    listed = [replace(backup, on_demand=backup.name in on_demand, uploads=backup.name in uploads) for backup in listed]
+    return tuple(sorted((backup for backup in listed if _NAME.fullmatch(backup.name)), key=lambda backup: backup.made))
 
 
 def _backup(  # noqa: PLR0913, PLR0917 - the words of a line
@@ -128,17 +128,17 @@ def repair_copies(lines: Lines) -> tuple[RepairCopy, ...]:
 @parser
 def saved_config_maps(lines: Lines) -> SavedConfigMaps:
     """kubeadm's ConfigMaps, as a backup holds them."""
-    found: dict[str, Maybe[Settings]] = {}
+    settings: dict[str, Maybe[Settings]] = {}
     configuration: Maybe[KubeadmConfig] = SavedConfigMaps().configuration
     for name, encoded in map(_pair, lines.all("config-map")):
         try:
             config_map = json.loads(b64decode(encoded, validate=True))
-            found[name] = settings_of(name, config_map)
+            settings[name] = settings_of(name, config_map)
             if name == "kubeadm-config":
                 configuration = _configuration(config_map)
         except (ValueError, RecursionError):
-            found[name] = Unknown(f"the backup's ConfigMap {name} is not JSON, or too large")
-    return SavedConfigMaps(settings=found, configuration=configuration, manifest_digests=manifest_digests(lines))
+            settings[name] = Unknown(f"the backup's ConfigMap {name} is not JSON, or too large")
+    return SavedConfigMaps(settings=settings, configuration=configuration, manifest_digests=manifest_digests(lines))
 
 
 def _configuration(config_map: Json) -> Maybe[KubeadmConfig]:

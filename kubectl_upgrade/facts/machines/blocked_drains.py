@@ -17,8 +17,8 @@ from kubectl_upgrade.world import Cluster, Json
 async def blocked_drain(cluster: Cluster, api: str, machine: Json) -> tuple[str, bool]:
     """The pods that a deleted Machine waits for, with the deadline, and whether a PodDisruptionBudget holds one."""
     node = node_name(machine)
-    found = await if_there(cluster.list("/api/v1/pods", fields=f"spec.nodeName={node}"), "list pods") if node else None
-    pods = list(filter(must_move, found)) if isinstance(found, list) else []
+    listed = await if_there(cluster.list("/api/v1/pods", fields=f"spec.nodeName={node}"), "list pods") if node else None
+    pods = list(filter(must_move, listed)) if isinstance(listed, list) else []
     terminating = [raw for raw in pods if raw["metadata"].get("deletionTimestamp")]
     held = await _held_pods(cluster, [raw for raw in pods if raw not in terminating])
     names = held or [f"pod {moving_pod(raw, ())} (Terminating)" for raw in terminating]
@@ -33,7 +33,7 @@ async def _held_pods(cluster: Cluster, pods: list[Json]) -> list[str]:
     for raw in pods:
         own = matchers.get(raw["metadata"]["namespace"], [])
         pod = moving_pod(raw, own)
-        pdbs = [one.budget for one in own if one.budget.name in pod.budgets]
+        pdbs = [matcher.budget for matcher in own if matcher.budget.name in pod.budgets]
         # the Eviction API never evicts a pod that has two PDBs
         if len(pdbs) > 1 or any(pdb.holds(pod) for pdb in pdbs):
             held.append(f"pod {pod} ({' and '.join(f'PDB {pdb}, {pdb.rule}' for pdb in pdbs)})")

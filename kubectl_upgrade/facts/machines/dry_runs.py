@@ -30,34 +30,38 @@ async def with_dry_runs(cluster: Cluster, facts: Facts, way: Sequence[Version]) 
     A topology is only tried with the first hop, because its webhook accepts one minor version at a time.
     """
     machines, running = facts.machines, facts.kubeadm_config.kubernetes_version
-    own = [one for one in machines.deployments if not one.topology]
+    own = [deployment for deployment in machines.deployments if not deployment.topology]
     changes: list[tuple[DeploymentObject | ClusterObject, Version]] = [
-        *((one, way[-1]) for one in own if one.version and one.version < way[-1]),
-        *((one, way[0]) for one in machines.topologies if one.topology and one.topology < way[0]),
+        *((deployment, way[-1]) for deployment in own if deployment.version and deployment.version < way[-1]),
+        *(
+            (capi_cluster, way[0])
+            for capi_cluster in machines.topologies
+            if capi_cluster.topology and capi_cluster.topology < way[0]
+        ),
     ]
     slots = asyncio.Semaphore(_AT_ONCE)
 
-    async def limited(one: DeploymentObject | ClusterObject, version: Version) -> RefusedPatch | None:
+    async def limited(target: DeploymentObject | ClusterObject, version: Version) -> RefusedPatch | None:
         async with slots:
-            return await _dry_run(cluster, one, version, running)
+            return await _dry_run(cluster, target, version, running)
 
-    found = await asyncio.gather(*(limited(one, version) for one, version in changes if not one.paused))
-    return replace(facts, machines=replace(machines, refused=tuple(filter(None, found))))
+    refusals = await asyncio.gather(*(limited(target, version) for target, version in changes if not target.paused))
+    return replace(facts, machines=replace(machines, refused=tuple(filter(None, refusals))))
 
 
 async def _dry_run(
-    cluster: Cluster, one: DeploymentObject | ClusterObject, version: Version, running: Version
+    cluster: Cluster, target: DeploymentObject | ClusterObject, version: Version, running: Version
 ) -> RefusedPatch | None:
-    kind = "Cluster" if isinstance(one, ClusterObject) else one.kind
-    path = f"/apis/{one.api}/namespaces/{one.namespace}/{kind.lower()}s/{one.name}"
+    kind = "Cluster" if isinstance(target, ClusterObject) else target.kind
+    path = f"/apis/{target.api}/namespaces/{target.namespace}/{kind.lower()}s/{target.name}"
     try:
-        await cluster.dry_run_patch(path, rollout_patch(one.api, await cluster.get(path), version, "rehearsal"))
+        await cluster.dry_run_patch(path, rollout_patch(target.api, await cluster.get(path), version, "rehearsal"))
     except NotFoundError:
         return None
     except ApiError as error:
         outcome = _outcome(error, is_ahead=version > running)
         return RefusedPatch(
-            uid=one.uid, subject=f"{kind} {one}", version=version, outcome=outcome, response=error.message
+            uid=target.uid, subject=f"{kind} {target}", version=version, outcome=outcome, response=error.message
         )
     return None
 

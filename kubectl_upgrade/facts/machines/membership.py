@@ -20,7 +20,7 @@ _OWNED_BY = "machine-controller/owned-by"
 _SKIP_EVICTION = "kubermatic.io/skip-eviction"
 
 
-def objects_of_cluster(found: MachineObjects, nodes: Sequence[NodeObject]) -> Machines:
+def objects_of_cluster(objects: MachineObjects, nodes: Sequence[NodeObject]) -> Machines:
     """Select the objects that verifiably belong to this cluster. A matching name alone is never enough.
 
     A management cluster also holds those of other clusters, which must not be touched.
@@ -31,7 +31,7 @@ def objects_of_cluster(found: MachineObjects, nodes: Sequence[NodeObject]) -> Ma
     proved: set[tuple[str, str]] = set()
     current: set[str] = set()
     refuted: dict[tuple[str, str], str] = {}
-    for machine in found.machines:
+    for machine in objects.machines:
         node = by_mark.get(machine.uid) or by_name.get(machine.node)
         key = machine.namespace, machine.cluster
         if node is not None and _is_of(machine, node):
@@ -40,16 +40,16 @@ def objects_of_cluster(found: MachineObjects, nodes: Sequence[NodeObject]) -> Ma
             current |= {node.name} if machine.current and node.ready else set()
         elif node is not None:
             refuted[key] = f"its Machine {machine.name} refers to a different node named {node.name}"
-    for pool in found.pools:
+    for pool in objects.pools:
         for node in (node for node in nodes if node.uid in pool.node_uids):
             proved.add((pool.namespace, pool.cluster))
             known = owners.get(node.name) or NodeOwner(machine=str(pool), owner="", here=False)
             owners[node.name] = replace(known, owner=f"MachinePool/{pool.name}", deployment=pool.uid)
 
-    def with_nodes(one: DeploymentObject) -> DeploymentObject:
-        kubelets = {name: by_name[name].kubelet for name, owner in owners.items() if owner.deployment == one.uid}
-        wrong = tuple(name for name, kubelet in kubelets.items() if name in current and kubelet != one.version)
-        return replace(one, kubelets=kubelets, wrong_kubelets=wrong)
+    def with_nodes(group: DeploymentObject) -> DeploymentObject:
+        kubelets = {name: by_name[name].kubelet for name, owner in owners.items() if owner.deployment == group.uid}
+        wrong = tuple(name for name, kubelet in kubelets.items() if name in current and kubelet != group.version)
+        return replace(group, kubelets=kubelets, wrong_kubelets=wrong)
 
     def why_not(api: str, namespace: str, cluster: str) -> str:
         """Why the object does not belong to this cluster; empty if it does. machine-controller always stores its
@@ -62,18 +62,21 @@ def objects_of_cluster(found: MachineObjects, nodes: Sequence[NodeObject]) -> Ma
             "" if key in proved else f"no Machine of the Cluster {cluster} is a node of this cluster"
         )
 
-    reasons = {f"MachineDeployment {one}": why_not(one.api, one.namespace, one.cluster) for one in found.deployments}
+    reasons = {
+        f"MachineDeployment {group}": why_not(group.api, group.namespace, group.cluster)
+        for group in objects.deployments
+    }
     return Machines(
-        deployments=tuple(with_nodes(d) for d in found.deployments if not why_not(d.api, d.namespace, d.cluster)),
-        pools=tuple(with_nodes(p) for p in found.pools if not why_not(p.api, p.namespace, p.cluster)),
-        clusters=tuple(c for c in found.clusters if not why_not(c.api, c.namespace, c.name)),
+        deployments=tuple(with_nodes(d) for d in objects.deployments if not why_not(d.api, d.namespace, d.cluster)),
+        pools=tuple(with_nodes(p) for p in objects.pools if not why_not(p.api, p.namespace, p.cluster)),
+        clusters=tuple(c for c in objects.clusters if not why_not(c.api, c.namespace, c.name)),
         owners=owners,
         elsewhere={name: why for name, why in reasons.items() if why},
         rolled_out_by={
-            **{one.uid: one.rolled_out_by for one in found.deployments if one.rolled_out_by},
-            **{one.uid: one.rolled_out_by for one in found.clusters if one.rolled_out_by},
+            **{group.uid: group.rolled_out_by for group in objects.deployments if group.rolled_out_by},
+            **{cluster.uid: cluster.rolled_out_by for cluster in objects.clusters if cluster.rolled_out_by},
         },
-        unread=found.unread,
+        unread=objects.unread,
     )
 
 

@@ -79,7 +79,7 @@ def _skew_checks(spec: Json) -> Iterator[str]:
 
 def pool_object(api: MachineApi, raw: Json) -> DeploymentObject:
     """Parse a MachinePool."""
-    nodes = frozenset(one.get("uid", "") for one in (raw.get("status") or {}).get("nodeRefs") or ())
+    nodes = frozenset(ref.get("uid", "") for ref in (raw.get("status") or {}).get("nodeRefs") or ())
     return replace(deployment_object(api, raw), kind="MachinePool", node_uids=nodes)
 
 
@@ -96,7 +96,7 @@ def cluster_object(api: ClusterApi, raw: Json) -> ClusterObject:
         paused=is_paused(raw),
         topology=spec_version(api, raw),
         control_plane=_control_plane(spec.get("controlPlaneRef")),
-        workers=tuple((kind, one["name"]) for kind, key in _WORKERS.items() for one in workers.get(key) or ()),
+        workers=tuple((kind, worker["name"]) for kind, key in _WORKERS.items() for worker in workers.get(key) or ()),
         deferred=dict(_deferred(workers)),
         concurrency=int(concurrency) if concurrency.isdecimal() else 1,
         rolled_out_by=rolled_out_by(raw),
@@ -114,11 +114,11 @@ def _deferred(workers: Json) -> Iterator[tuple[tuple[str, str], str]]:
     """A hold also applies to all later entries of its list (exp/topology/desiredstate in Cluster API)."""
     for kind, key in _WORKERS.items():
         hold = ""
-        for one in workers.get(key) or ():
-            if not hold and _HOLD in annotations_of(one):
-                hold = f"{_HOLD} on {one['name']}"
-            if hold or _DEFER in annotations_of(one):
-                yield (kind, one["name"]), hold or f"{_DEFER} on {one['name']}"
+        for worker in workers.get(key) or ():
+            if not hold and _HOLD in annotations_of(worker):
+                hold = f"{_HOLD} on {worker['name']}"
+            if hold or _DEFER in annotations_of(worker):
+                yield (kind, worker["name"]), hold or f"{_DEFER} on {worker['name']}"
 
 
 def machine_object(api: MachineApi, raw: Json, current_sets: Collection[str] = ()) -> tuple[MachineObject, Json | None]:
@@ -156,8 +156,8 @@ def version_in(api: str, spec: Json) -> str:
 
 def strategy_of(spec: Json) -> Json:
     """The strategy, which v1beta2 has in `rollout`; empty means the default, RollingUpdate."""
-    found: Json = (spec.get("rollout") or spec).get("strategy") or {}
-    return found
+    strategy: Json = (spec.get("rollout") or spec).get("strategy") or {}
+    return strategy
 
 
 def is_paused(raw: Json) -> bool:
@@ -199,9 +199,17 @@ def current_set(deployment: Json, sets: Sequence[Json]) -> str:
     """The uid of the MachineSet that has the MachineDeployment's current template; empty until there is one."""
     if not rollout(deployment).observed:
         return ""
-    own = [one for one in sets if (controller(one) or {}).get("uid") == deployment["metadata"]["uid"]]
+    own = [
+        machine_set
+        for machine_set in sets
+        if (controller(machine_set) or {}).get("uid") == deployment["metadata"]["uid"]
+    ]
     # a forced rollout creates another MachineSet with the same template
-    newest = max((one for one in own if _template(one) == _template(deployment)), key=_revision, default=None)
+    newest = max(
+        (machine_set for machine_set in own if _template(machine_set) == _template(deployment)),
+        key=_revision,
+        default=None,
+    )
     return str(newest["metadata"]["uid"]) if newest else ""
 
 
@@ -219,8 +227,8 @@ def _template(raw: Json) -> list[object]:
 
 
 def _revision(machine_set: Json) -> int:
-    found = (annotations_of(machine_set).get(key, "") for key in _REVISIONS)
-    return next((int(text) for text in found if text.isdecimal()), 0)
+    revisions = (annotations_of(machine_set).get(key, "") for key in _REVISIONS)
+    return next((int(text) for text in revisions if text.isdecimal()), 0)
 
 
 def drain_limit(machine: Json) -> DrainLimit | None:

@@ -88,12 +88,12 @@ class Group:
             return ""
         if not counts.done:
             return str(counts)
-        if deleting := sum(bool(one["metadata"].get("deletionTimestamp")) for one in self.machines):
+        if deleting := sum(bool(machine["metadata"].get("deletionTimestamp")) for machine in self.machines):
             return f"{several(deleting, 'old Machine')} still being deleted"
         names, version = {node.name for node in self.old_nodes}, self.version
         old = sum(
-            node_name(one) in names or parse_version(version_in(self.api, one["spec"])) != version
-            for one in self.machines
+            node_name(machine) in names or parse_version(version_in(self.api, machine["spec"])) != version
+            for machine in self.machines
         )
         return f"{several(old, 'old Machine')} left" if old else ""
 
@@ -118,7 +118,7 @@ async def read_deployments(
     for raw in deployments:
         own = tuple(machine for machine in machines if _owns_machine(raw, machine, sets))
         names = set(map(node_name, own))
-        own_sets = tuple(one for one in sets.values() if _owns(raw, one))
+        own_sets = tuple(machine_set for machine_set in sets.values() if _owns(raw, machine_set))
         own_nodes = tuple(node for node in nodes if node.name in names)
         groups.append(Group(api=api, kind="MachineDeployment", raw=raw, sets=own_sets, machines=own, nodes=own_nodes))
     return groups

@@ -49,11 +49,11 @@ class _Reading:
     async def all(self, resource: str, read: Callable[[Json], T]) -> tuple[T, ...]:
         group = self.api.partition("/")[0]
         asked = self.cluster.list_mapped(f"/apis/{self.api}/{resource}", read)
-        found = await if_there(asked, f"list {resource}.{group} in all namespaces")
-        if isinstance(found, Unknown):
-            self.unread.append(f"{resource}.{group}: {found.reason}")
+        objects = await if_there(asked, f"list {resource}.{group} in all namespaces")
+        if isinstance(objects, Unknown):
+            self.unread.append(f"{resource}.{group}: {objects.reason}")
             return ()
-        return found or ()
+        return objects or ()
 
 
 async def read_machines(cluster: Cluster) -> MachineObjects:
@@ -65,10 +65,10 @@ async def read_machines(cluster: Cluster) -> MachineObjects:
     apis, unread = _served(answer)
     parts = await asyncio.gather(*(_read(cluster, api) for api in apis))
     return MachineObjects(
-        deployments=tuple(one for part in parts for one in part.deployments),
-        pools=tuple(one for part in parts for one in part.pools),
-        clusters=tuple(one for part in parts for one in part.clusters),
-        machines=tuple(one for part in parts for one in part.machines),
+        deployments=tuple(deployment for part in parts for deployment in part.deployments),
+        pools=tuple(pool for part in parts for pool in part.pools),
+        clusters=tuple(capi_cluster for part in parts for capi_cluster in part.clusters),
+        machines=tuple(machine for part in parts for machine in part.machines),
         unread=(*unread, *(line for part in parts for line in part.unread)),
     )
 
@@ -102,37 +102,39 @@ async def _read(cluster: Cluster, api: MachineApi) -> MachineObjects:
     current = {current_set(raw, sets) for raw in deployments}
     machines = await reading.all("machines", lambda raw: machine_object(api, raw, current))
     set_owners = {raw["metadata"]["uid"]: owner for raw in sets if (owner := controller(raw))}
-    with_machines = {(one.namespace, one.cluster) for one, _ in machines if one.control_plane}
+    with_machines = {(machine.namespace, machine.cluster) for machine, _ in machines if machine.control_plane}
     # kept apart from the other errors, because the roles of earlier releases may not list MachinePools
     optional = _Reading(cluster, api)
-    with_pools = {one.uid for one in clusters if any(kind == "MachinePool" for kind, _ in one.workers)}
+    with_pools = {
+        capi_cluster.uid for capi_cluster in clusters if any(kind == "MachinePool" for kind, _ in capi_cluster.workers)
+    }
     pools = await optional.all("machinepools", lambda raw: pool_object(api, raw)) if with_pools else ()
-    by_name = {(one.namespace, one.name): one for one in clusters}
+    by_name = {(capi_cluster.namespace, capi_cluster.name): capi_cluster for capi_cluster in clusters}
     return MachineObjects(
         deployments=tuple(_with_pause(deployment_object(api, raw), by_name) for raw in deployments),
-        pools=tuple(_with_pause(one, by_name) for one in pools if one.topology),
+        pools=tuple(_with_pause(pool, by_name) for pool in pools if pool.topology),
         clusters=tuple(
             replace(
-                one,
+                capi_cluster,
                 has_control_plane_machines=key in with_machines,
-                pools_unread="".join(optional.unread) if one.uid in with_pools else "",
+                pools_unread="".join(optional.unread) if capi_cluster.uid in with_pools else "",
             )
-            for key, one in by_name.items()
+            for key, capi_cluster in by_name.items()
         ),
         machines=tuple(_owned(machine, owner, set_owners) for machine, owner in machines),
         unread=tuple(reading.unread),
     )
 
 
-def _with_pause(one: DeploymentObject, clusters: Mapping[tuple[str, str], ClusterObject]) -> DeploymentObject:
+def _with_pause(group: DeploymentObject, clusters: Mapping[tuple[str, str], ClusterObject]) -> DeploymentObject:
     """Add whether its Cluster is paused, or defers its upgrade."""
-    cluster = clusters.get((one.namespace, one.cluster))
-    if cluster is None or one.paused:
-        return one
+    cluster = clusters.get((group.namespace, group.cluster))
+    if cluster is None or group.paused:
+        return group
     if cluster.paused:
-        return replace(one, paused=f"its Cluster {cluster}")
-    annotation = cluster.deferred.get((one.kind, one.topology_name))
-    return replace(one, paused=f"the annotation {annotation} in the topology of {cluster}") if annotation else one
+        return replace(group, paused=f"its Cluster {cluster}")
+    annotation = cluster.deferred.get((group.kind, group.topology_name))
+    return replace(group, paused=f"the annotation {annotation} in the topology of {cluster}") if annotation else group
 
 
 def _owned(machine: MachineObject, owner: Json | None, set_owners: Mapping[str, Json]) -> MachineObject:

@@ -19,8 +19,16 @@ _NAME = re.compile(r"[a-z0-9][-a-z0-9.]*")
 
 async def with_settings(cluster: Cluster, machines: Machines) -> Machines:
     """Add the settings to this cluster's objects. Sends no request if it has none."""
-    clusters = [replace(one, control_plane=await _control_plane(cluster, one)) for one in machines.clusters]
-    names = [name for one in machines.deployments if one.api == MACHINE_CONTROLLER for name in one.kubelets]
+    clusters = [
+        replace(capi_cluster, control_plane=await _control_plane(cluster, capi_cluster))
+        for capi_cluster in machines.clusters
+    ]
+    names = [
+        name
+        for deployment in machines.deployments
+        if deployment.api == MACHINE_CONTROLLER
+        for name in deployment.kubelets
+    ]
     limit = await read_eviction_limit(cluster) if names else None
     limited = {name: replace(machines.owners[name], drain_limit=limit) for name in names}
     return replace(machines, clusters=tuple(clusters), owners={**machines.owners, **limited})
@@ -64,7 +72,9 @@ async def _control_plane(cluster: Cluster, owner: ClusterObject) -> ControlPlane
 async def _get(cluster: Cluster, namespace: str, named: ControlPlaneObject) -> Json | None:
     """The reference has only a group and a kind, so discovery has to supply the rest of the path."""
     groups = (await cluster.get("/apis"))["groups"]
-    for version in (one["version"] for group in groups if group["name"] == named.group for one in group["versions"]):
+    for version in (
+        served["version"] for group in groups if group["name"] == named.group for served in group["versions"]
+    ):
         api = f"/apis/{named.group}/{version}"
         for resource in (await cluster.get(api))["resources"]:
             if resource["kind"] == named.kind and _NAME.fullmatch(resource["name"]) and _NAME.fullmatch(named.name):

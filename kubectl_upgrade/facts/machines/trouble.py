@@ -48,27 +48,30 @@ async def read_troubles(cluster: Cluster, group: Group) -> list[Trouble]:
     """Everything that the objects of a rollout report."""
     not_ready = [node.name for node in group.nodes if not node.ready]
     deleting = [raw for raw in group.machines if raw["metadata"].get("deletionTimestamp")]
-    found = []
+    troubles = []
     for raw in deleting[:_LINES_SHOWN]:
         text, by_pdb = await blocked_drain(cluster, group.api, raw)
         if text:
-            found.append(Trouble(f"Machine {_name(raw)}", "drain", text, _BRIEFLY_SECONDS if by_pdb else None))
+            troubles.append(Trouble(f"Machine {_name(raw)}", "drain", text, _BRIEFLY_SECONDS if by_pdb else None))
     leaving = set(map(node_name, deleting))
-    found += [await _not_ready(cluster, name) for name in not_ready[:_LINES_SHOWN] if name not in leaving]
+    troubles += [await _not_ready(cluster, name) for name in not_ready[:_LINES_SHOWN] if name not in leaving]
     owners = [(group.kind, group.raw), *(("MachineSet", raw) for raw in group.sets)]
     machines = [("Machine", raw) for raw in group.machines if trouble(raw) or node_name(raw) in not_ready]
-    found += await _events(cluster, group, [*owners, *machines])
-    found += [_status(kind, raw, text) for kind, raw in machines if (text := trouble(raw))]
-    found += [_status(kind, raw, text) for kind, raw in owners for text in _set_problems(raw)]
+    troubles += await _events(cluster, group, [*owners, *machines])
+    troubles += [_status(kind, raw, text) for kind, raw in machines if (text := trouble(raw))]
+    troubles += [_status(kind, raw, text) for kind, raw in owners for text in _set_problems(raw)]
     if group.kind == "MachinePool" and group.old_nodes:
         names = some_of([f"{node.name} ({node.kubelet})" for node in group.old_nodes])
-        found.append(Trouble(str(group), "nodes", f"its infrastructure provider has yet to replace {names}", None))
-    return found
+        troubles.append(Trouble(str(group), "nodes", f"its infrastructure provider has yet to replace {names}", None))
+    return troubles
 
 
 async def rollout_trouble(cluster: Cluster, group: Group) -> str:
     """Indented lines, starting with the most likely causes; never empty."""
-    lines = [str(one) for one in sorted(await read_troubles(cluster, group), key=lambda one: one.warn_after is None)]
+    lines = [
+        str(problem)
+        for problem in sorted(await read_troubles(cluster, group), key=lambda problem: problem.warn_after is None)
+    ]
     more = f"\n  and {len(lines) - _LINES_SHOWN} more" if len(lines) > _LINES_SHOWN else ""
     return "\n".join(f"  {line}" for line in lines[:_LINES_SHOWN] or _no_reported_cause(group.api, group.raw)) + more
 
@@ -93,13 +96,17 @@ async def _events(cluster: Cluster, group: Group, objects: Sequence[tuple[str, J
     if isinstance(events, Unknown):
         return [Trouble(str(group), "events", f"could not read its events: {events.reason}", None)]
     ordered = sorted(events or (), key=lambda event: str(event.get("lastTimestamp") or event.get("eventTime") or ""))
-    newest = {one["involvedObject"].get("uid"): one for one in ordered if _CONFLICT not in one.get("message", "")}
-    found = []
+    newest = {
+        event["involvedObject"].get("uid"): event for event in ordered if _CONFLICT not in event.get("message", "")
+    }
+    troubles = []
     for kind, raw in objects:
         if event := newest.get(raw["metadata"]["uid"]):
             topic = f"event {event.get('reason', '')}"
-            found.append(Trouble(f"{kind} {_name(raw)}", topic, _one_line(f"{topic}: {event.get('message', '')}"), 0))
-    return found
+            troubles.append(
+                Trouble(f"{kind} {_name(raw)}", topic, _one_line(f"{topic}: {event.get('message', '')}"), 0)
+            )
+    return troubles
 
 
 def _one_line(text: str) -> str:
@@ -111,9 +118,12 @@ def _set_problems(raw: Json) -> Iterator[str]:
     for kind in ("error", "failure"):
         if status.get(f"{kind}Message"):
             yield f"{kind}Reason {status.get(f'{kind}Reason') or 'none'}: {status[f'{kind}Message']}"
-    for one in status.get("conditions") or ():
-        if one["status"] == _OF_SETS.get(one["type"]) and one.get("message"):
-            yield f"{one['type']} {one['status']} ({one.get('reason', '')}): {' '.join(one['message'].split())}"
+    for condition in status.get("conditions") or ():
+        if condition["status"] == _OF_SETS.get(condition["type"]) and condition.get("message"):
+            yield (
+                f"{condition['type']} {condition['status']} ({condition.get('reason', '')}): "
+                f"{' '.join(condition['message'].split())}"
+            )
 
 
 def _no_reported_cause(api: str, deployment: Json) -> list[str]:
@@ -190,7 +200,7 @@ def _deletion_status(raw: Json) -> Iterator[str]:
 
 def _creation_status(raw: Json) -> Iterator[str]:
     conditions = _conditions(raw)
-    bad = {kind: one for kind, one in conditions.items() if one.get("status") in {"False", "Unknown"}}
+    bad = {kind: condition for kind, condition in conditions.items() if condition.get("status") in {"False", "Unknown"}}
     chosen = [bad[kind] for kind in _WANTED_TRUE if kind in bad] or [bad[kind] for kind in _SUMMARY if kind in bad][:1]
     yield from map(_describe_condition, chosen)
     if not chosen and not (raw.get("status") or {}).get("nodeRef"):
@@ -200,7 +210,7 @@ def _creation_status(raw: Json) -> Iterator[str]:
 
 def _conditions(raw: Json) -> dict[str, Json]:
     status = raw.get("status") or {}
-    return {one["type"]: one for one in status.get("conditions") or ()}
+    return {condition["type"]: condition for condition in status.get("conditions") or ()}
 
 
 def _describe_condition(condition: Json) -> str:
