@@ -13,7 +13,7 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from itertools import cycle
@@ -29,6 +29,7 @@ from tests.lab.api import MERGE, Api
 from tests.lab.errors import LabError
 from tests.lab.lab import Lab
 from tests.lab.probe import Request, report
+from tests.lab.spec import host_and_port
 from tests.lab.until import until
 
 NAME = "in-cluster-probe"
@@ -119,7 +120,7 @@ class InClusterProbe:
     """The requests that have ended. They are complete after the context."""
 
     kubeconfig: Path
-    """the Service's address and the token, for other clients on the same worker; it exists within the context"""
+    """the server's address and the token, for other clients on the same worker; it exists within the context"""
     requests: dict[str, list[Request]] = field(default_factory=lambda: {kind: [] for kind in KINDS})
 
     def availability(self, part: str = "") -> Availability:
@@ -128,21 +129,27 @@ class InClusterProbe:
 
 
 @contextmanager
-def probing_in_cluster(lab: Lab, worker: str = "w1", every: float = 0.25) -> Iterator[InClusterProbe]:
-    """Start a request every `every` seconds within this context. The four kinds of request take turns."""
+def probing_in_cluster(
+    lab: Lab, worker: str = "w1", every: float = 0.25, *, timeout: float = TIMEOUT, direct: bool = False
+) -> Iterator[InClusterProbe]:
+    """Start a request every `every` seconds within this context. The four kinds of request take turns.
+
+    With `direct`, requests go to the cluster's endpoint, as those of a kubelet do, instead of to the Service.
+    """
     address = lab.api.get("/api/v1/namespaces/default/services/kubernetes")["spec"]["clusterIP"]
-    names = object_names(worker, every)
+    server = lab.spec.reachable_endpoint if direct else host_and_port(address, 443)
+    names = object_names(f"{worker}-direct" if direct else worker, every)
     with (
         TemporaryDirectory() as directory,
-        _rejecting_untranslated(lab, worker, address),
+        nullcontext() if direct else _rejecting_untranslated(lab, worker, address),
         ThreadPoolExecutor(1, initializer=_enter_network, initargs=(worker,)) as on_worker,
     ):
         probe, ended = InClusterProbe(Path(directory, "kubeconfig")), threading.Event()
         until("the probe's objects", SETUP_LIMIT, lambda: _create_objects(lab.api, names))
-        probe.kubeconfig.write_text(_kubeconfig(lab, address))
-        api = Api(probe.kubeconfig, TIMEOUT)
+        probe.kubeconfig.write_text(_kubeconfig(lab, server))
+        api = Api(probe.kubeconfig, timeout)
         until(
-            f"the Service kubernetes on {worker}",
+            f"the API at {server} from {worker}",
             SETUP_LIMIT,
             lambda: "".join(on_worker.map(lambda kind: _send(api, names[0], kind).failure, KINDS)),
         )
@@ -202,11 +209,12 @@ def _enter_network(node: str) -> None:
 def _rejecting_untranslated(lab: Lab, node: str, address: str) -> Iterator[None]:
     """Keep packets that kube-proxy has not translated from leaving the node by its default route."""
     rule = f"OUTPUT -d {address} -j REJECT"
-    lab.run(node, f"iptables -w -I {rule}")
+    iptables = "ip6tables" if lab.spec.ipv6 else "iptables"
+    lab.run(node, f"{iptables} -w -I {rule}")
     try:
         yield
     finally:
-        lab.run(node, f"iptables -w -D {rule}", check=False)
+        lab.run(node, f"{iptables} -w -D {rule}", check=False)
 
 
 def _create_objects(api: Api, names: Sequence[str]) -> str:
@@ -241,12 +249,12 @@ def _create_objects(api: Api, names: Sequence[str]) -> str:
     return ""
 
 
-def _kubeconfig(lab: Lab, address: str) -> str:
+def _kubeconfig(lab: Lab, server: str) -> str:
     code, answer = lab.api.ask("POST", f"{ACCOUNTS}/{NAME}/token", {"spec": {"expirationSeconds": 24 * 3600}})
     if code != HTTPStatus.CREATED:
         raise LabError(f"the probe's token: {code}: {answer}")
     config = yaml.safe_load(lab.kubeconfig.read_text())
-    config["clusters"][0]["cluster"]["server"] = f"https://{address}:443"
+    config["clusters"][0]["cluster"]["server"] = f"https://{server}"
     config["users"][0]["user"] = {"token": answer["status"]["token"]}
     return yaml.safe_dump(config)
 

@@ -267,7 +267,7 @@ class Lab:
         for node in self.spec.with_own_disk:
             slow_disk.create(self.place, node, self.spec.disk_gib)
         self._attach_own_disks()
-        network.make_bridge()
+        network.make_bridge(ipv6=self.spec.ipv6)
         services.start_all(self.place, self.spec)
 
     def _attach_own_disks(self) -> None:

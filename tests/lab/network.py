@@ -5,7 +5,7 @@ from pathlib import Path
 
 from tests.lab.disk import mounts
 from tests.lab.host import run
-from tests.lab.spec import API_PORT, GATEWAY, Node, Spec
+from tests.lab.spec import API_PORT, GATEWAY, IPV6_GATEWAY, Node, Spec
 
 PREFIX = "ucp-"
 BRIDGE = f"{PREFIX}lab"
@@ -24,9 +24,11 @@ def outer_end(node: str) -> str:
     return f"{PREFIX}{node}"
 
 
-def make_bridge() -> None:
+def make_bridge(*, ipv6: bool = False) -> None:
     """Create the bridge with the address of the lab's services."""
     _ip(f"link add {BRIDGE} type bridge\naddr add {GATEWAY}/24 dev {BRIDGE}\nlink set {BRIDGE} up")
+    if ipv6:
+        _ip(f"addr add {IPV6_GATEWAY}/64 dev {BRIDGE} nodad")
 
 
 def plug(spec: Spec, node: Node) -> None:
@@ -38,8 +40,9 @@ def plug(spec: Spec, node: Node) -> None:
     run(["ip", "netns", "add", name])
     cable = f"link add {outer} type veth peer name eth0 address {node.hardware_address} netns {name}"
     _ip(f"{cable}\nlink set {outer} master {BRIDGE} up")
-    lines = ["link set lo up", f"addr add {node.address}/24 dev eth0", "link set eth0 up"]
-    lines.append(f"route add default via {GATEWAY}")
+    address = f"{node.address}/64 nodad" if node.ipv6 else f"{node.address}/24"
+    lines = ["link set lo up", f"addr add {address} dev eth0", "link set eth0 up"]
+    lines.append(f"route add default via {node.gateway}")
     if not spec.has_own_cni:
         lines += [f"route add {other.pods} via {other.address}" for other in spec.nodes if other != node]
     _ip("\n".join(lines), "-n", name)

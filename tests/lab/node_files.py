@@ -29,7 +29,6 @@ version = 2
     [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
       SystemdCgroup = {machine}
 """
-MIRROR = 'server = "http://{0}"\n[host."http://{0}"]\n  capabilities = ["pull", "resolve"]\n'
 
 
 def write(layout: Layout, node: Node, root: Path, pause: str) -> None:
@@ -63,7 +62,7 @@ def _harden(place: Place, spec: Spec, node: Node, root: Path) -> None:
         hosts.write(f"{GATEWAY} {NAMED_ENDPOINT}\n")
     mirror = root / "etc/containerd/certs.d" / hardened.REGISTRY
     mirror.mkdir()
-    (mirror / "hosts.toml").write_text(MIRROR.format(registry.ADDRESS))
+    (mirror / "hosts.toml").write_text(registry.MIRROR.format(registry.ADDRESS))
     if node == spec.control_plane_nodes[0]:
         authority.install(place, root)
     if node.role is Role.CONTROL_PLANE:
@@ -82,14 +81,14 @@ def _texts(spec: Spec, node: Node, pause: str) -> dict[str, str]:
         "etc/machine-id": uuid.uuid4().hex + "\n",
     }
     for name in ("registry.k8s.io", *REGISTRIES):
-        texts[f"etc/containerd/certs.d/{name}/hosts.toml"] = MIRROR.format(registry.ADDRESS)
+        texts[f"etc/containerd/certs.d/{name}/hosts.toml"] = registry.MIRROR.format(registry.ADDRESS)
     if not spec.has_own_cni:
         texts["etc/cni/net.d/10-lab.conflist"] = json.dumps(_pod_network(node), indent=1)
     if spec.like_ubuntu:
         return texts | like_ubuntu.files(spec.socket, pause, container=not node.virtual)
     return texts | {
         # no name server runs there, so nodes never ask those of this machine
-        "etc/resolv.conf": f"nameserver {GATEWAY}\n",
+        "etc/resolv.conf": f"nameserver {node.gateway}\n",
         "etc/containerd/config.toml": CONTAINERD.format(socket=spec.socket, pause=pause, **kind),
     }
 
@@ -98,7 +97,7 @@ def _pod_network(node: Node) -> dict[str, object]:
     addresses = {
         "type": "host-local",
         "ranges": [[{"subnet": node.pods}]],
-        "routes": [{"dst": "0.0.0.0/0"}],
+        "routes": [{"dst": "::/0" if node.ipv6 else "0.0.0.0/0"}],
         "dataDir": "/run/cni/networks",  # a reboot frees all addresses
     }
     bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True, "ipMasq": False, "ipam": addresses}

@@ -13,6 +13,8 @@ from tests.lab.spec import GATEWAY
 PORT = 5000
 ADDRESS = f"{GATEWAY}:{PORT}"
 LIMIT = 60
+# containerd's hosts.toml for a registry at this address
+MIRROR = 'server = "http://{0}"\n[host."http://{0}"]\n  capabilities = ["pull", "resolve"]\n'
 
 
 def push(image: Image) -> bool:

@@ -9,6 +9,7 @@ from tests.lab.versions import Version
 
 DEFAULT_VERSION = Version(1, 36, 3)
 GATEWAY = "10.99.0.1"
+IPV6_GATEWAY = "fd99::1"
 VIRTUAL_IP = "10.99.0.5"
 # a hardened cluster's name for its endpoint; only the nodes know it
 NAMED_ENDPOINT = "api.lab.example"
@@ -25,7 +26,12 @@ MOST_VIRTUAL_MACHINES = 30
 # layouts with nodes like Ubuntu's → the fewest workers that they need
 UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0, "bare": 0}
 # layouts that exist with one package family only
-LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt", "rhel": "dnf"}
+LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt", "rhel": "dnf", "ipv6": "apt"}
+
+
+def host_and_port(address: str, port: int) -> str:
+    """As in a URL, with brackets around an IPv6 address."""
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
 class Role(Enum):
@@ -42,10 +48,16 @@ class Node:
     role: Role
     virtual: bool = False
     """a virtual machine instead of a container"""
+    ipv6: bool = False
+    """it has only IPv6 addresses"""
 
     @property
     def address(self) -> str:
-        return f"10.99.0.{self.number}"
+        return f"fd99::{self.number}" if self.ipv6 else f"10.99.0.{self.number}"
+
+    @property
+    def gateway(self) -> str:
+        return IPV6_GATEWAY if self.ipv6 else GATEWAY
 
     @property
     def hardware_address(self) -> str:
@@ -55,7 +67,7 @@ class Node:
     @property
     def pods(self) -> str:
         """The network of this machine's pods."""
-        return f"10.100.{self.number}.0/24"
+        return f"fd99:100:0:{self.number}::/64" if self.ipv6 else f"10.100.{self.number}.0/24"
 
 
 @dataclass(frozen=True)
@@ -129,8 +141,8 @@ class Spec:
     def _check_layout(self) -> None:
         if self.layout == "stock" and len(self.nodes) > 1:
             raise ValueError("the layout stock has one control plane and no workers")
-        if self.layout == "rhel" and (self.control_planes > 1 or self.load_balancer or self.virtual_ip):
-            raise ValueError("the layout rhel has one control plane and no load balancer")
+        if self.layout in {"rhel", "ipv6"} and (self.control_planes > 1 or self.load_balancer or self.virtual_ip):
+            raise ValueError(f"the layout {self.layout} has one control plane and no load balancer")
         fewest = UBUNTU_LAYOUTS.get(self.layout)
         if fewest is not None and not (self.like_ubuntu and self.workers >= fewest):
             raise ValueError(f"the layout {self.layout} needs nodes like Ubuntu's, and {fewest} workers")
@@ -142,13 +154,19 @@ class Spec:
     @property
     def control_plane_nodes(self) -> tuple[Node, ...]:
         return tuple(
-            Node(f"cp{i + 1}", FIRST_CONTROL_PLANE + i, Role.CONTROL_PLANE, virtual=self.layout == "stock")
+            Node(
+                f"cp{i + 1}",
+                FIRST_CONTROL_PLANE + i,
+                Role.CONTROL_PLANE,
+                virtual=self.layout == "stock",
+                ipv6=self.ipv6,
+            )
             for i in range(self.control_planes)
         )
 
     @property
     def worker_nodes(self) -> tuple[Node, ...]:
-        containers = (Node(f"w{i + 1}", FIRST_WORKER + i, Role.WORKER) for i in range(self.workers))
+        containers = (Node(f"w{i + 1}", FIRST_WORKER + i, Role.WORKER, ipv6=self.ipv6) for i in range(self.workers))
         machines = (
             Node(f"m{i + 1}", FIRST_VIRTUAL_MACHINE + i, Role.WORKER, virtual=True)
             for i in range(self.virtual_machines)
@@ -172,6 +190,10 @@ class Spec:
     @property
     def with_own_disk(self) -> tuple[str, ...]:
         return self.small_nodes if self.disk_gib else ()
+
+    @property
+    def ipv6(self) -> bool:
+        return self.layout == "ipv6"
 
     @property
     def has_own_cni(self) -> bool:
@@ -206,7 +228,7 @@ class Spec:
         if self.virtual_ip:
             return f"{VIRTUAL_IP}:{API_PORT}"
         host = GATEWAY if self.load_balancer else self.control_plane_nodes[0].address
-        return f"{host}:{API_PORT}"
+        return host_and_port(host, API_PORT)
 
     @property
     def versions(self) -> tuple[Version, ...]:

@@ -25,6 +25,7 @@ TRAITS = {
     ),
     "Runtimes": ("containerd 1.6", "containerd 1.7", "containerd 2", "CRI-O"),
     "CNI plugins": ("bridge", "flannel", "Cilium", "Calico"),
+    "IP families": ("IPv4 only", "IPv6 only", "dual stack"),
     "Service proxies": ("iptables", "nftables", "IPVS", "Cilium without kube-proxy"),
     "Topologies": (
         "one control plane node",
@@ -39,7 +40,7 @@ TRAITS = {
 # These have no scenario. docs/reference/tested.md describes the single run with each.
 RUN_ONCE = frozenset({"CRI-O", "Calico", "kubespray"})
 # A scenario has these, unless it declares another trait of the same kind.
-_DEFAULTS = ("Debian 12", "containerd 1.6", "bridge", "iptables", "kubeadm", "apt")
+_DEFAULTS = ("Debian 12", "containerd 1.6", "bridge", "IPv4 only", "iptables", "kubeadm", "apt")
 _TOPOLOGIES = {"1": "one control plane node", "3": "three control plane nodes"}
 
 

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from tests.lab.layouts.bare import Bare
 from tests.lab.layouts.base import Layout
 from tests.lab.layouts.cilium import Cilium
+from tests.lab.layouts.ipv6 import Ipv6
 from tests.lab.layouts.kubeone import KubeOne
 from tests.lab.layouts.kubespray import Kubespray
 from tests.lab.layouts.no_kube_proxy import NoKubeProxy
@@ -22,4 +23,5 @@ LAYOUTS: Mapping[str, type[Layout]] = {
     "stock": Stock,
     "bare": Bare,
     "rhel": Rhel,
+    "ipv6": Ipv6,
 }
