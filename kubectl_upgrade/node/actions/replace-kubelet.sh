@@ -6,22 +6,23 @@
 include one-restart kubelet-sources exchange
 
 check_argument VERSION "$1" "v$version_pattern"
+target_version=$1
 # $exchange is the directory that tracks the swap of old and new files. It is `open` if an earlier attempt was interrupted.
 [ ! -e "$exchange/open" ] || recover_exchange
 
 # If the staged files are gone or out of date, run prepare-kubelet again with the arguments that it has saved.
 reason=
-if [ "$(cat "$exchange/prepared" 2>/dev/null)" != "$1" ]; then
+if [ "$(cat "$exchange/prepared" 2>/dev/null)" != "$target_version" ]; then
     reason="an earlier attempt was reverted"
 elif sources_changed "$exchange/sources"; then
     reason="kubelet-config, kubeadm's patches or the kubelet's flags have changed"
 fi
 if [ -n "$reason" ]; then
-    prepared=$(grep "^$1 " "$UPGRADE_CP_KEEP/prepare-kubelet" 2>/dev/null) ||
-        fail "kubelet $1 was not prepared on this node" "put prepare-kubelet before this step, then apply again"
-    info "$reason: preparing kubelet $1 again"
+    saved_arguments=$(grep "^$target_version " "$UPGRADE_CP_KEEP/prepare-kubelet" 2>/dev/null) ||
+        fail "kubelet $target_version was not prepared on this node" "put prepare-kubelet before this step, then apply again"
+    info "$reason: preparing kubelet $target_version again"
     # shellcheck disable=SC2086 # a list of words
-    /bin/sh "${0%/*}/prepare-kubelet.sh" $prepared || exit 1
+    /bin/sh "${0%/*}/prepare-kubelet.sh" $saved_arguments || exit 1
 fi
 rm -f "$exchange/prepared"
-replace_staged_files "$1"
+replace_staged_files "$target_version"

@@ -1,19 +1,25 @@
 #!/bin/sh
 # Start the etcd, API server, controller manager and scheduler of VERSION (v1.37.3) on a copy of this node's data, with the
-# command lines that the kubeadm of VERSION writes. Nothing on the node changes, and the node ends a trial that hurts it (watch.sh).
-# It reports the manifests and kubeadm's ConfigMaps as they are, and as the upgrade will write them.
-# If the trial cannot run here, a line `Not tried: …` says why. That is a failure only in a rollback.
-#
-# Further arguments:
-#   1a2b3c4d-v1.37.3              a rollback: use the manifests in this backup, and check what the earlier API server would lose
-#   may-lose=widgets.example.org  a kind that a rollback may lose
-#   emulated=1.36                 the components emulate this minor
-#   kube-apiserver=sha256:…       a reconfiguration: a manifest that changes, with the hash that was reviewed
-#   add-ons=stay                  kubeadm does not rewrite the add-ons
-#   read-elsewhere=PROOF          from another node's trial: objects and ConfigMaps are skipped if they are the same here
-#   keep-snapshot                 the snapshot of etcd stays for forecast-drains
+# command lines that the kubeadm of VERSION writes. This is called a trial. Nothing on the node changes, and a watchdog ends the trial
+# if the live components suffer from its load. If it cannot run here, it prints `Not tried: …`, which is a failure only in a rollback.
+# It also reports the manifests and kubeadm's ConfigMaps as they are and as the upgrade will write them, for the client to compare.
 #
 # A shell cannot enter new namespaces, so the script runs itself again for each stage. The `case` at its end chooses the stage.
+#   1. start_stages    on the node: check that it has the capacity, and watch the other stages
+#   2. prepare_copy    in new mount and PID namespaces: write the new manifests, and copy etcd's data
+#   3. run_components  also in a new network namespace: start the components, and read every object through the new API server
+#
+# Optional arguments after VERSION:
+#   1a2b3c4d-v1.37.3              for a rollback: use the manifests in this backup, and check what the earlier API server would lose
+#   may-lose=widgets.example.org  a kind of object that the rollback may lose
+#   emulated=1.36                 run the components with this emulated version
+#   kube-apiserver=sha256:…       for a reconfiguration: a manifest that changes, with the hash that the operator has reviewed
+#   add-ons=stay                  kubeadm will not rewrite the add-ons
+#   read-elsewhere=PROOF          hashes of what another node's trial has read. If they match here, the objects are not read again
+#   keep-snapshot                 keep the snapshot of etcd for the action forecast-drains
+#
+# The libraries read the variables that the arguments set. They provide `trial_dir`, the trial's scratch directory, `manifests`, the
+# directory of the live manifests, and `components`. $UPGRADE_CP_KEEP is a directory that lasts for the whole run.
 
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
@@ -65,14 +71,16 @@ elif [ -n "$reviewed" ]; then
 else
     rewritten=all
 fi
-# what a trial that has passed reported about them, for the next one with the same settings
-documents=$UPGRADE_CP_KEEP/config-maps-$version
+# The report about those ConfigMaps is saved here, so that a trial that is skipped can print it again.
+saved_report=$UPGRADE_CP_KEEP/config-maps-$version
 
+# A rollback may come hours after the run's backup, so it takes a new snapshot of etcd instead of using that one.
 if is_rollback; then new_snapshot=yes; else new_snapshot=; fi
+# The libraries use these two in the advice of their error messages.
 if in_prepare; then retry_with='run prepare again'; fi
 without_trial="use $version untested: ${abort_first}plan again with --no-trial"
 
-# A rollback relies on the trial: nothing else tells what the earlier version could not read.
+# not_tried REASON: end without a trial. A rollback fails instead, because only the trial shows what the earlier version cannot read.
 not_tried() {
     if is_rollback; then
         fail "$version cannot be tried on today's data: $1" "correct that, then apply again; or $without_trial"
@@ -81,14 +89,14 @@ not_tried() {
     exit 0
 }
 
-# Stage 1, on the node: check its capacity, and watch the other stages.
+# Stage 1. It notes which live components are healthy: if their current version fails in a trial too, the trial itself is at fault.
 start_stages() {
     [ -z "$keep_snapshot" ] || share_snapshot
     find_proven_components
     run_in_namespaces "$@"
 }
 
-# Stage 2, in new mount and PID namespaces: skip the trial if it has passed before, else copy the data.
+# Stage 2. If a trial with the same settings has passed before, it ends here.
 prepare_copy() {
     local settings component
     prepare_manifests
@@ -100,59 +108,75 @@ prepare_copy() {
             report_document "$manifests/$component.yaml" new "$trial_dir/$component/manifest"
         done
     fi
-    settings=$(settings_hash)${rewritten:+-$(config_maps_hash)}
+    settings=$(settings_hash)
+    [ -z "$rewritten" ] || settings=$settings-$(config_maps_hash)
     # A rollback's trial is never skipped: objects may have been written since the last one.
-    if ! is_rollback && { [ -z "$rewritten" ] || [ -e "$documents" ]; } && tried_before "$settings"; then
-        [ -z "$rewritten" ] || cat "$documents"
+    if ! is_rollback && has_report_if_needed && tried_before "$settings"; then
+        [ -z "$rewritten" ] || cat "$saved_report"
         exit 0
     fi
     echo "$settings" >"$trial_dir/settings"
     copy_and_isolate "$@"
 }
 
-# Stage 3, in a new network namespace: the components reach only each other.
+has_report_if_needed() {
+    [ -z "$rewritten" ] || [ -e "$saved_report" ]
+}
+
+# Stage 3. The components can reach only each other.
 run_components() {
-    local begun revision read_here=yes new_proof='' seconds
-    begun=$(seconds_since_boot)
+    local trial_began revision reads_objects=yes new_proof='' seconds
+    trial_began=$(seconds_since_boot)
     set_up_network
+
+    # Start etcd. If a rollback changes its minor version, the current etcd (etcd-today) first converts the data.
     [ ! -e "$trial_dir/etcd-today" ] || downgrade_copy
     start_component etcd
     await_component etcd etcd_serves
     revision=$(json_number revision "$(trial_etcdctl endpoint status -w json)")
+    # Reading all objects is slow, so only one node does it. It gives the others a proof of what it has read.
     if ! is_rollback; then
-        if [ -n "$proof" ] && was_read_elsewhere "$proof"; then read_here=''; else new_proof=$(describe_copy "$revision"); fi
+        if [ -n "$proof" ] && was_read_elsewhere "$proof"; then reads_objects=''; else new_proof=$(describe_copy "$revision"); fi
     fi
     require_etcd_write
+
+    # Start the API server. It cannot reach webhooks from here, so their settings are validated first, and then removed.
     validate_omitted_settings
     remove_webhooks
-    if [ -n "$read_here" ]; then
+    if [ -n "$reads_objects" ]; then
         read_all_objects "$revision"
     else
         start_apiserver_on_less_data
     fi
+
+    # Start the other two components, and try kubeadm's changes to the ConfigMaps meanwhile.
     start_component kube-controller-manager
     start_component kube-scheduler
-    if [ -n "$rewritten" ] && [ -z "$read_here" ]; then
-        : >"$documents.new"
+    if [ -n "$rewritten" ] && [ -z "$reads_objects" ]; then
+        : >"$saved_report.new" # the node that has read the objects has also reported the ConfigMaps
     elif [ -n "$rewritten" ] && ! try_config_maps; then
-        new_proof=''
+        new_proof='' # without a proof, the next node tries them
     fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
     await_component kube-scheduler component_is_ready kube-scheduler
     [ -z "$emulated" ] || fail_if_alpha
-    seconds=$(($(seconds_since_boot) - begun))
-    if [ -n "$read_here" ]; then
+
+    # Report the success. `seconds` then becomes an estimate of the real restart, from which that restart's timeout is derived.
+    seconds=$(($(seconds_since_boot) - trial_began))
+    if [ -n "$reads_objects" ]; then
         report_success "$keys keys of etcd, $kinds kinds of objects, $seconds s"
         [ -z "$new_proof" ] || report_objects_read "$new_proof:$seconds"
     else
         report_success "its objects equal those that another node's trial has read, $seconds s"
-        # The restart's time limit follows from this figure, and the real API server loads all objects.
+        # The real API server loads all objects, so add the other trial's time, which is the last field of its proof.
         seconds=$((seconds + ${proof##*:}))
     fi
-    # Unlike the trial's API server, the real one also fills its watch cache, for which this allows 30 s per GiB.
+    # The real API server also fills its watch cache. Allow 30 s for each GiB of the database, whose size is given in MiB.
     seconds=$((seconds + UPGRADE_CP_DATABASE * 30 / 1024))
+
+    # Save the result, for a later trial with the same settings and for the restart.
     if [ -n "$rewritten" ]; then
-        mv "$documents.new" "$documents" 2>/dev/null || rm -f "$documents"
+        mv "$saved_report.new" "$saved_report" 2>/dev/null || rm -f "$saved_report"
     fi
     {
         cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null
@@ -160,6 +184,7 @@ run_components() {
     } | save_state "tried-$version${emulated:+-as-$emulated}"
 }
 
+# Delete the bulkiest objects from the copy first, so that the components start quickly and need little memory.
 start_apiserver_on_less_data() {
     remove_from_copy secrets replicasets controllerrevisions jobs endpointslices
     remove_application_pods
@@ -167,7 +192,8 @@ start_apiserver_on_less_data() {
     await_component kube-apiserver apiserver_is_ready
 }
 
-# read_all_objects REVISION: afterwards, the API server is ready for the other components.
+# read_all_objects REVISION: start the API server, and check that it can read every object. A rollback also starts the current
+# version (kube-apiserver-today), to find out what the earlier one would lose.
 read_all_objects() {
     if is_rollback; then start_current_apiserver; fi
     start_apiserver_on_all_data kube-apiserver
@@ -175,21 +201,24 @@ read_all_objects() {
     if is_rollback; then await_component kube-apiserver-today current_apiserver_is_ready; fi
     read_objects
     if is_rollback; then check_losses "$1"; fi
-    # The controller manager and the scheduler would each load the objects again. With little data, that costs less than a restart.
+    # The controller manager and the scheduler would each load all objects again. If there are many, restarting on fewer is faster.
     if has_much_data; then
         kill_component kube-apiserver
         start_apiserver_on_less_data
     fi
 }
 
-# Returns 1 if a part was skipped, which the next node then has to try.
+# Report kubeadm's ConfigMaps before and after it rewrites them in the copy, and check that no setting is lost unexpectedly.
+# Returns 1 if either part had to be skipped.
 try_config_maps() {
     local checked=yes
     read_config_maps old >"$trial_dir/documents"
     check_kept_settings || checked=''
-    { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$documents.new"; } || rm -f "$documents.new"
+    if ! { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$saved_report.new"; }; then
+        rm -f "$saved_report.new"
+    fi
     cat "$trial_dir/documents"
-    [ -n "$checked" ] && [ -e "$documents.new" ]
+    [ -n "$checked" ] && [ -e "$saved_report.new" ]
 }
 
 # report_success DETAILS

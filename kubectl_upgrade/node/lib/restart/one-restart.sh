@@ -1,11 +1,15 @@
 # Replace a node's static pods, their files and its kubelet in one restart, or not at all. A worker has only the kubelet.
 #
 # An exchange (exchange.sh) swaps a set of files atomically. The new files are first staged beside the old ones. The exchange is then
-# open until the new components are ready; while it is, the old files can be restored. Start reading at _restart_with_new_files.
+# open until the new components are ready; while it is, the old files can be restored. Its state is in the directory $exchange.
 #
-# A function that fails explains itself in `why`. The functions below also share these variables:
+# The file has four parts: the entry points, the restart itself (_restart_with_new_files, the best place to start reading), the
+# functions that it calls, and the handling of failures. The libraries shield clients from the restart. They move a virtual IP to
+# another node, or hold new connections: firewall rules make clients of the only API server wait instead of being refused.
+#
+# A function that fails leaves the reason in `why`. The functions below also share these variables:
 #   restarting      the components that are stopped and started
-#   recreated       `all` if the kubelet changes its minor version, which recreates every static pod; otherwise those components
+#   recreated       the static pods that the kubelet will recreate: `all` if its minor version changes, or else $restarting
 #   stopped_at      when the kubelet was stopped, in seconds since the boot
 #   old_etcd_minor  etcd's minor version before the exchange
 
@@ -20,14 +24,14 @@ node_version() {
 # Recover from an interrupted attempt. Its new files stay if all are in place and the components are ready.
 recover_exchange() {
     local restarting recreated stopped_at why
-    adopt_suspension
+    adopt_suspension # if that attempt has moved the virtual IP away, this one takes over the duty to return it
     if [ ! -e "$exchange/open" ]; then
         # The attempt changed nothing, or the kubelet's unit has restored the old files.
         remove_exchange "$exchange"
         return
     fi
     info "an earlier attempt was interrupted"
-    resume_hold
+    resume_hold # keep holding connections if the API server is still down
     if ! { all_exchanged && await_components 30; }; then
         restarting=$(local_components)
         recreated=$(_pods_to_recreate saved_path)
@@ -38,8 +42,8 @@ recover_exchange() {
     close_exchange
 }
 
-# replace_files DIRECTORY [VERSION]: replace the node's files by those in DIRECTORY, which is laid out like /. A kubelet of VERSION
-# runs afterwards, even if it was already on the disk and had not been started.
+# replace_files DIRECTORY [VERSION]: replace the node's files with those in DIRECTORY, which is laid out like /. With VERSION,
+# the kubelet is also restarted if that version is already on the disk but is not running yet.
 replace_files() {
     prepare_exchange "$1"
     rm -rf "$1"
@@ -58,7 +62,7 @@ replace_staged_files() {
         record_manifest_hashes >/dev/null
     fi
     resume_virtual_ip
-    restart_stale_pods
+    restart_stale_pods # other static pods that mount a renewed certificate or kubeconfig
 }
 
 # Check that a restart is safe, stop the kubelet and the components, swap the files, and start them again. Revert if they do not
@@ -69,18 +73,23 @@ _restart_with_new_files() {
     restarting=$(_components_to_restart)
     recreated=$(_pods_to_recreate staged_path)
     old_version=$(node_version)
+
+    # Check that the restart is safe. A component whose process cannot be found could not be stopped.
     # shellcheck disable=SC2086 # a list of words
     unidentified=$(unidentified_component $restarting)
     [ -z "$unidentified" ] || _abandon "$unidentified is listening on this node, but not in the container of its static pod" \
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     has_sandbox_image || _abandon "$why" "$fix_sandbox_image"
     _protect_etcd_data
-    # Remember the state that the restart has to preserve.
+
+    # Note what has to be dealt with afterwards: credentials that pods have mounted, leader Leases, and mounted volumes.
     record_mounted_credentials
     # shellcheck disable=SC2086 # a list of words
     note_leaders $restarting
     case $restarting in *kube-apiserver*) note_mounted_volumes ;; esac
-    # The quorum guard sets this only if etcd restarts. Otherwise, _fail_if_quorum_lost has no members to query.
+
+    # Hand this node's duties to the others. before_etcd_stops checks the quorum, moves the virtual IP and etcd's leadership, and
+    # sets other_member_urls. If etcd keeps running, that list stays empty, and _fail_if_quorum_lost has no members to query.
     other_member_urls=
     case $restarting in
         *etcd*)
@@ -91,15 +100,19 @@ _restart_with_new_files() {
             ;;
         *kube-apiserver*) move_virtual_ip ;;
     esac
+
+    # Restart. The recorded hashes of the manifests become invalid, and the quorum is checked once more just before etcd stops.
     rm -f "$UPGRADE_CP_KEEP/manifests"
     open_exchange # from here on, the node is disrupted
     _stop_kubelet_and_components
     case $restarting in *etcd*) quorum_holds || _cancel_for_quorum ;; esac
-    why="cannot move the new files into place"
-    if ! { _stop_etcd_and_start_after exchange_files && await_components "$(_ready_timeout)"; }; then
+    why="cannot move the new files into place" # await_components overwrites this if it is the one that fails
+    if ! { _swap_and_start exchange_files && await_components "$(_ready_timeout)"; }; then
         _fail_if_quorum_lost "$why"
         _revert "$why" "$old_version"
     fi
+
+    # The new components are ready. Releasing the old ones' Leases lets a new leader take over without waiting for their expiry.
     release_connections
     release_leader_leases
     close_exchange
@@ -130,7 +143,7 @@ _components_to_restart() {
     done
 }
 
-# _pods_to_recreate FUNCTION: print `all` if the kubelet changes its minor version, and otherwise the restarting components.
+# _pods_to_recreate FUNCTION: print the value for `recreated`. The argument is that of _kubelet_minor_changes.
 _pods_to_recreate() {
     if _kubelet_minor_changes "$1"; then echo all; else echo "$restarting"; fi
 }
@@ -139,6 +152,7 @@ _pods_to_recreate() {
 # the next kubelet's binary: staged_path for an upgrade, or saved_path for a revert.
 _kubelet_minor_changes() {
     local kubelet running next
+    # Use the binary from the exchange if it has one, and otherwise the installed one. Versions read `Kubernetes v1.34.3`.
     kubelet=$(exchanged_paths | grep '/kubelet$') && kubelet=$("$1" "$kubelet")
     [ -e "$kubelet" ] || kubelet=$(kubelet_binary)
     next=$("$kubelet" --version </dev/null | cut -d . -f 1,2)
@@ -151,16 +165,17 @@ _manifest_changes() {
     exchanged_paths | grep -Fxq -e "$manifests/$1.yaml" -e "$(readlink -m "$manifests/$1.yaml")"
 }
 
-# Print how many seconds the components get to become ready: five times what they needed in the trial, which has started them on a
-# copy of etcd's data, but at least 60. Without a trial, they get 300.
+# Print how many seconds the components get to become ready: five times what they needed in the trial, an earlier step that has
+# started them on a copy of etcd's data, but at least 60. Without a trial, they get 300.
 _ready_timeout() {
     local needed
     needed=$(sed -n 's/^seconds //p' "$UPGRADE_CP_KEEP"/tried-* 2>/dev/null | sort -n | tail -n 1)
     if [ -z "$needed" ]; then echo 300; elif [ "$needed" -lt 12 ]; then echo 60; else echo $((5 * needed)); fi
 }
 
-# Once all members run a later minor of etcd, the earlier one cannot read the data. So refuse a downgrade that is not prepared, and
-# keep the new etcd after a power cut: the trial has started it, and every API server can use it.
+# Once all members run a later minor version of etcd, the earlier one cannot read the data. So if etcd's minor version changes:
+# - refuse a downgrade unless the data has already been converted;
+# - exempt etcd's manifest from the automatic undo after a power cut. The new etcd has passed the trial, and every API server can use it.
 _protect_etcd_data() {
     local path new_minor
     old_etcd_minor=$(manifest_tag etcd | cut -d . -f 1,2)
@@ -171,7 +186,7 @@ _protect_etcd_data() {
     new_minor=$(manifest_tag etcd "$(staged_path "$path")" | cut -d . -f 1,2)
     [ "${new_minor:-unknown}" != "$old_etcd_minor" ] || return 0
     if is_older "$new_minor" "$old_etcd_minor"; then
-        await_member
+        await_member # sets $status
         _storage_version_is "$new_minor" "$status" || _abandon "etcd $new_minor cannot read what $old_etcd_minor has stored" \
             "make a new plan, which has the step allow-etcd-downgrade before this one"
     fi
@@ -180,9 +195,11 @@ _protect_etcd_data() {
 
 # _storage_version_is MINOR STATUS: succeed unless etcd's STATUS reports another storage version. Before 3.6, it reports none.
 _storage_version_is() {
-    ! printf '%s' "$2" | grep -Eo '"storageVersion":"[0-9]+\.[0-9]+' | grep -Fqv "\"$1"
+    local minor="$1" endpoint_status="$2"
+    ! printf '%s' "$endpoint_status" | grep -Eo '"storageVersion":"[0-9]+\.[0-9]+' | grep -Fqv "\"$minor"
 }
 
+# etcd keeps running for now, because the API server needs it while it shuts down.
 _stop_kubelet_and_components() {
     stopped_at=$(seconds_since_boot)
     systemctl stop kubelet
@@ -193,26 +210,27 @@ _stop_kubelet_and_components() {
     note_exit_of_leaders
 }
 
-# _stop_etcd_and_start_after COMMAND…: stop what still runs, run the command, and start the kubelet. Returns the command's exit code.
-_stop_etcd_and_start_after() {
+# _swap_and_start COMMAND…: stop etcd and the other containers of the recreated pods, run the command that swaps the files, and start
+# the kubelet. Returns the command's exit code.
+_swap_and_start() {
     local code
-    case $restarting in *etcd*) stop_component etcd 8 ;; esac
+    case $restarting in *etcd*) stop_component etcd 8 ;; esac # 8 s for a graceful shutdown
     # shellcheck disable=SC2086 # a list of words
     other_containers $recreated | stop_containers
     "$@"
     code=$?
     _start_kubelet
-    pause_kubelet_for_volumes
+    pause_kubelet_for_volumes # or it would unmount volumes whose claims it cannot read from the API yet
     return "$code"
 }
 
 _start_kubelet() {
-    true >"$exchange/started"
+    true >"$exchange/started" # its timestamp tells the new containers' logs from the old ones
     systemctl reset-failed kubelet 2>/dev/null
     systemctl start kubelet || info "the kubelet does not start"
 }
 
-# Another member failed while the API server was shutting down, which can take minutes. No file has changed yet, so the kubelet
+# Another etcd member failed while the API server was shutting down, which can take minutes. No file has changed yet, so the kubelet
 # starts the same components again.
 _cancel_for_quorum() {
     _start_kubelet
@@ -222,24 +240,29 @@ _cancel_for_quorum() {
     fail_for_quorum "finish restarting this control plane"
 }
 
-# _fail_if_quorum_lost FAILURE: the old components would have no quorum either, so the new ones stay and serve as soon as the other
-# members are back. The exchange stays open for recover_exchange, or is undone if the kubelet restarts before that.
+# _fail_if_quorum_lost FAILURE: fail without a revert if too many other etcd members are down. The old components would have no quorum
+# either, and the new ones serve as soon as those members are back. The exchange stays open for recover_exchange, or is undone if the
+# kubelet restarts before that.
 _fail_if_quorum_lost() {
     local missing
-    # Without a quorum, etcd keeps running, but a starting API server exits.
+    # A lost quorum explains only these two failures: etcd runs without becoming ready, and a starting API server exits.
     case $1 in "etcd is not ready"* | "kube-apiserver "*) ;; *) return ;; esac
+    # Ask each other member for /version, which it answers even without a quorum. The 1 counts this node's own member as running.
     # shellcheck disable=SC2086 # a list of words
     missing=$(missing_for_quorum version 1 $other_member_urls)
     [ -z "$missing" ] || fail "etcd has no quorum: no answer from $missing" "bring these members back, then apply again"
 }
 
-# _restart_with_old_files keep-new-etcd|restore-etcd: undo the exchange and restart. A recovery does not check etcd's quorum first.
+# _restart_with_old_files keep-new-etcd|restore-etcd: undo the exchange and restart, without checking etcd's quorum first.
 _restart_with_old_files() {
     case $restarting in *kube-apiserver*) move_virtual_ip ;; esac
     _stop_kubelet_and_components
-    # With the argument `stays`, undo_exchange also restores the files that are marked to stay, which is etcd's manifest.
-    if [ "$1" = keep-new-etcd ]; then set --; else set -- stays; fi
-    _stop_etcd_and_start_after undo_exchange "$exchange" "$@"
+    if [ "$1" = keep-new-etcd ]; then
+        _swap_and_start undo_exchange "$exchange"
+    else
+        # _protect_etcd_data may have marked etcd's manifest as `stays`. This argument restores such files too.
+        _swap_and_start undo_exchange "$exchange" stays
+    fi
 }
 
 # _fail_to_restore FAILURE: the exchange stays open, because closing it would delete the old files.
@@ -258,19 +281,20 @@ _await_old_components() {
 
 # _revert FAILURE OLD_VERSION: the new components did not become ready. Start the old ones again, and fail.
 _revert() {
-    local since etcd status why
-    since=$stopped_at
-    info "$1"
-    info "reverting this node to $2"
+    local failure="$1" previous_version="$2" since etcd status why
+    since=$stopped_at # the second restart overwrites stopped_at
+    info "$failure"
+    info "reverting this node to $previous_version"
     # Restore the old etcd, unless the new one is running and may already have converted the data.
     etcd=restore-etcd
     if find_member && ! { status=$(etcdctl 5 endpoint status -w json) && _storage_version_is "$old_etcd_minor" "$status"; }; then
         etcd=keep-new-etcd
     fi
-    _restart_with_old_files "$etcd" || _fail_to_restore "$1"
-    _await_old_components || fail "$1. The files of $2 are restored, but $why" \
+    _restart_with_old_files "$etcd" || _fail_to_restore "$failure"
+    _await_old_components || fail "$failure. The files of $previous_version are restored, but $why" \
         "read the logs in /var/log/pods and journalctl -u kubelet, fix the cause, then apply again"
     close_exchange
     resume_virtual_ip
-    fail "$1. This node runs $2 again, after $(($(seconds_since_boot) - since)) s" "fix the cause, then apply again"
+    fail "$failure. This node runs $previous_version again, after $(($(seconds_since_boot) - since)) s" \
+        "fix the cause, then apply again"
 }
