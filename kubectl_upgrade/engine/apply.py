@@ -93,7 +93,7 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
 
 
 async def _advise_if_ended_elsewhere(run: Run, error: LockedError) -> None:
-    """The next apply would refuse such a run."""
+    """If another client has ended the run, advise a new plan: applying this one again would be refused."""
     if not await lock.holder(run.world.cluster) and await close_if_ended_elsewhere(run.world, run.plan, run.history):
         error.fix, error.resumable = "another client has ended this run; create a new plan if any work remains", False
 
@@ -107,7 +107,7 @@ async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) ->
         return await take_lock(run, apply_options.who, create=not ready.locked, campaign=apply_options.campaign)
     except PlanError:
         if ready.takeover is not None:
-            # never resume from a journal that started with another plan
+            # The run belongs to another plan. Finish the journal just opened for it, so that no apply resumes it.
             await run.history.journal.finish()
         raise
 
@@ -133,7 +133,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
     for pause in set(held.paused) - run.history.pauses:
         await run.history.record(journal_event.Pause(pause))
     try:
-        # fence first in a takeover: while the API server is down, only fences stop the old client
+        # A takeover fences first, because only fences stop the old client while the API server is down.
         taking_over = run.fence.epoch > 1 and str(run.fence.epoch) not in run.history.taken_over
         if taking_over:
             await fence_control_planes(run)

@@ -68,6 +68,7 @@ class BaseOrder:
     to: Version
     stacked_etcd: bool
     members: int
+    """number of etcd members"""
     ignored: Mapping[str, tuple[str, ...]]
     """node → preflight errors of kubeadm that steps ignore there because of a waiver"""
     max_unavailable: str
@@ -166,7 +167,7 @@ class BaseOrder:
         return (WaitControlPlane(version=version), *etcd)
 
     def _add_ons(self) -> tuple[PlannedStep, ...]:
-        """The steps of the add-on stage. The first worker prepares during the last one, and needs kubelet-config."""
+        """The add-on stage. Access to kubelet-config comes first: a worker needs it to prepare during the wait."""
         return planned_steps(WaitKubeletConfigAccess(), self._wait_add_ons())
 
     def _wait_add_ons(self) -> WaitAddOns:
@@ -204,7 +205,7 @@ class BaseOrder:
             return self._drained((), self.pool_options.on_drain_timeout)
         switch: tuple[Step, ...] = (
             ReplaceKubelet(version=self.to),
-            # before the test pod, because the package may upgrade the CNI plugins
+            # Install the package before a test pod starts on the node, because it may upgrade the CNI plugins.
             InstallKubelet(version=self.to, back=self._is_rollback),
             WaitNode(version=self.to),
         )

@@ -182,7 +182,7 @@ class KubeletViaEndpoint(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         endpoint = configuration.control_plane_endpoint
-        # an invariant and the node itself refuse an endpoint without host and port
+        # The fallback is never used for a change: both the plan's validation and the node refuse such an endpoint.
         host, port = host_and_port(endpoint) or (endpoint, 0)
         return Action("kubelet-via-endpoint", (host, str(port)), ENDPOINT_LIMIT)
 

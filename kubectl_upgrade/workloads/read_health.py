@@ -72,8 +72,9 @@ _PODS = "/api/v1/pods"
 # node stay below it, because a node runs at most 110 pods by default.
 _MOST_NAMESPACES = 120
 _LISTS_AT_ONCE = 8
+# the kinds of workload that do not consist of pods
 _WITHOUT_PODS = frozenset({NODE, CONDITION, DEVICE, CSI_DRIVER, DRA_DRIVER, API_SERVICE, ENDPOINT.kind})
-# what cannot be compared without the permission to list each resource
+# resource → what the health gate has to skip if RBAC forbids listing that resource
 _NEEDED_FOR = {
     "pods": "pods",
     "apiservices": "APIServices",
@@ -94,7 +95,7 @@ class HealthReader:
     notify: Callable[[str], None]
     """prints a line, unless it was printed before"""
     machines: Mapping[str, Machine] = field(default_factory=dict)
-    """the nodes that may be asked why they have no mirror pod, by name"""
+    """by name, the nodes that may be asked over ssh why a static pod has no mirror pod"""
     static_pods: StaticPodJudge = field(init=False)
     pdbs: SharedList[Maybe[tuple[PdbMatcher, ...]]] = field(init=False)
     """all PodDisruptionBudgets"""
@@ -344,7 +345,7 @@ class HealthReader:
             return None
 
     async def _endpoint(self) -> list[Replica]:
-        """The endpoint as control planes see it: the operator's kubeconfig may name another address."""
+        """Probe the control plane endpoint from the nodes, because our kubeconfig may name another address."""
         hosts = await probe_hosts(self.world.nodes, self.control_planes, ("endpoint",))
         replicas = []
         for name, host in hosts.items():

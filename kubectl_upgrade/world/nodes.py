@@ -46,9 +46,9 @@ from kubectl_upgrade.world.ssh_session import Answer
 BASE = "/var/lib/upgrade-cp"
 _LONGEST_FETCH = 14400  # seconds, for 8 GiB at 600 KiB/s; ssh itself notices a dead connection
 _STALL_SECONDS, _UPLOAD_CHUNK = 300, 65536
-# from report_slowness in lib/time-limits.sh
+# the line in which a slow node asks for longer time limits (report_slowness in lib/time-limits.sh)
 _SLOWNESS = re.compile(rb"^upgrade-cp-slowness ([1-9]|10)$", re.MULTILINE)
-# Bytes per unit and wait. Our actions print far less; a broken node must not fill our memory.
+# The most bytes that one `wait` collects. Our actions print far less, but a broken node must not fill our memory.
 _MOST_OUTPUT = 16 * LONGEST_OUTPUT
 
 

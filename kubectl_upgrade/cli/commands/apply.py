@@ -221,7 +221,7 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
         command=flags.command(str(directory)),
         ended=outcome.add_wave,
     )
-    flags.backup_directory()
+    flags.backup_directory()  # fail before the first cluster starts if --backup-to is unusable
     apply_wave(directory, connection, options, apply_one, flags.check)
 
 
@@ -258,7 +258,7 @@ async def perform(
     take_over: str = "",
     shown: Sequence[CheckResult] = (),
 ) -> History:
-    """Check the cluster, ask for confirmation, run the plan. `shown`: findings that were already printed."""
+    """Check the cluster, ask for confirmation, and run the plan. The findings in `shown` are not printed again."""
     from kubectl_upgrade.engine.apply import execute, preflight
 
     ready = await preflight(world, plan, take_over, apply_options.campaign, apply_options.command)

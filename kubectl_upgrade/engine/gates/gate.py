@@ -1,7 +1,7 @@
 """The *gate* is the set of conditions that must hold before the run changes a node. A plan cannot omit it.
 
 A node's `Phase` says how far an earlier apply has taken it: UNTOUCHED, PREPARED, ADMITTED (it has passed its gate),
-DISRUPTED (it is cordoned, or something was restarted) or DONE. Some conditions would keep a half-done node down.
+DISRUPTED (it is cordoned, or something was restarted) or DONE. A half-done node is exempt from some conditions.
 """
 
 from __future__ import annotations

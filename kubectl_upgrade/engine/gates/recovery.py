@@ -33,13 +33,13 @@ _CRASH_LOOP_SECONDS = 360
 _ROUND_SECONDS = 30
 # shorter waits are not worth a line
 _QUIET_SECONDS = 2.0
-# compare for at most a third of the time: the API server has other clients
+# spend at most a third of the time on comparisons, because the API server has other clients
 _PAUSE_FACTOR = 3
 # the pause between two comparisons grows to this share of the wait, up to the longest pause
 _PAUSE_SHARE, _LONGEST_PAUSE = 0.1, 15.0
-# the Ready condition of a pod that is still starting dates from when it was scheduled
+# a pod that became unready within this time of its creation is taken to be still starting, not to have failed
 _SCHEDULING_SECONDS = 60
-# most pods have started by then
+# when to print the Warning events of pods that have not started; most pods need less time
 _WARNINGS_AFTER_SECONDS = 60
 _MAX_EXPLAINED = 10
 

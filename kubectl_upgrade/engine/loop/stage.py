@@ -161,7 +161,7 @@ def _lanes(stage: Stage, targets: Sequence[Target]) -> list[tuple[Sequence[Targe
         return [(control_planes, 1), (others, stage.at_once or PARALLEL)]
     if any(isinstance(target, ControlPlane | WholeCluster) for target in targets):
         return [(targets, 1)]
-    # As many workers again may start in order to prepare. The WorkerQueue then holds them until their turn.
+    # Start twice as many workers if half of them may prepare. The WorkerQueue holds those back until their turn.
     return [(targets, nodes_at_once(stage, targets) * (2 if stage.prepare_ahead else 1))]
 
 
@@ -211,7 +211,7 @@ def _raise_errors(run: Run, stage: Stage, pending: Sequence[StageTarget], errors
         )
     if errors:
         raise failures[0] if failures else stops[0]
-    # A soak or a pause follows a canary stage, and needs at least one upgraded node to observe.
+    # `after` is the observation period or pause that follows a canary stage. It needs at least one upgraded node.
     if stage.after is not None and all(str(stage_target) in history.skipped for stage_target in pending):
         raise StepError(
             f"every node of {stage.stage} was skipped, so there is nothing to check before others are upgraded",

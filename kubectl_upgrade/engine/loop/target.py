@@ -63,7 +63,7 @@ async def work_on(run: Run, stage_target: StageTarget, turn: Turn | None = None)
 
 
 async def _wait_for_turn(run: Run, visit: Visit, turn: Turn | None) -> None:
-    """Prepare while other workers are upgraded. A failure to prepare ahead counts when the turn has come."""
+    """Prepare while other workers are upgraded. If that fails, raise the error only once it is this node's turn."""
     if turn and not turn.come.is_set():
         await visit.prepare_ahead()
         await turn.come.wait()

@@ -15,7 +15,7 @@ class Turn:
     """A worker's place in the queue."""
 
     come: asyncio.Event
-    """set when the worker may go to its gate"""
+    """set when the worker's turn has come, so that its upgrade may start"""
     let_next_prepare: Callable[[], None]
 
 

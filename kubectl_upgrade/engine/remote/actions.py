@@ -35,12 +35,12 @@ StillRuns: TypeAlias = Callable[[], Awaitable[bool]]
 """Waits a moment, and returns False once the action has ended, or has passed its time limit."""
 Attend: TypeAlias = Callable[[StillRuns], Awaitable[None]]
 """The client's part of an action that needs one. It is called after each start of the action."""
-_WAIT_SECONDS, _POLL_SECONDS = 30, 2
+_WAIT_SECONDS, _POLL_SECONDS = 30, 2  # how long one request waits for a unit: normally, and while attending it
 # if a node reboots more often than this during one action, an operator has to investigate
 _ATTEMPTS_PER_APPLY = 3
 # longer than a reboot takes
 _UNREACHABLE_SECONDS = 600
-# how long an action waits for that of a command which holds no lock, such as a scheduled backup
+# how long to wait while the node is busy with a command that holds no lock, such as a scheduled backup
 _BUSY_SECONDS = 600
 
 

@@ -36,11 +36,11 @@ _FORBIDDEN = 403
 _MAX_REASONS_SHOWN = 5
 # seconds before an eviction that was refused is tried again; the pause grows each time (kubectl drain: always 5 s)
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 15.0
-# Most refusals end within seconds, when a replacement becomes Ready. Doubling the pause would idle for as long again.
+# The pause grows slowly, because most refusals end within seconds, as soon as a replacement becomes Ready.
 _PAUSE_GROWTH = 1.3
 # seconds that the API gives a pod that sets no grace period
 _DEFAULT_GRACE = 30
-# seconds; a pod with a longer grace period is named once
+# seconds; the operator is told about a pod with a longer grace period
 _LONG_GRACE = 60
 # seconds past its grace period when a pod counts as stuck: clocks differ, and the kubelet has to clean up
 _STUCK_SECONDS = 15
@@ -85,7 +85,7 @@ class Evictions:
         self._refusals = Refusals(self.context)
         self._surge = Surge(self.context, falls_back=self.falls_back)
         self._evicted_last = EvictedLast(self.context, self._would_be_evicted)
-        # before v1.31, the API server reads all pods of the cluster from etcd for this list
+        # This list is expensive: before v1.31, the API server reads all pods of the cluster from etcd for it.
         read = partial(self.context.cluster.list, "/api/v1/pods", fields=f"spec.nodeName={self.context.node.name}")
         self._on_node = SharedList(self.context.clock, read, every_seconds=0)
 
