@@ -28,6 +28,7 @@ IDENTITY = re.compile(
     r"cluster\.(name|uid|ca_hash)|replaced_objects\.\w+"
     r"|control_planes\.(name|uid|address|host_key|etcd_member|manifests\.(etcd|kube_\w+))"
     r"|pools\.nodes|machine_deployments\.replicas"
+    r"|origin"  # a comment in the header
     r"|pools\.nodes\.(name|uid|address)|(machine_deployments|cluster_topologies)\.(namespace|name|uid)"
 )
 
