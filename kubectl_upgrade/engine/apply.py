@@ -15,7 +15,7 @@ from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finish
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.cleanup.abort import finish_ending
 from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, remove_marks_of_absent
-from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
+from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_webhook_advice
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
 from kubectl_upgrade.engine.disk_pressure import watch_disk_pressure
@@ -69,13 +69,14 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
         run = await open_run(world, ready.plan, journal, apply_options, previous_epoch)
         held = await _take_lock(run, ready, apply_options)
         apply_options.note_run_acquired()
-        if ready.ending or held.ending:  # an earlier command was interrupted while it finished or aborted this run
-            await finish_ending(run, ready.ending or held.ending)
+        outcome = ready.ending or held.ending  # `done` or `aborted`, if an earlier command was interrupted in clean-up
+        if outcome:
+            await finish_ending(run, outcome)
         else:
             await _require_not_finished(run, apply_options.campaign)
             await _run_plan(run, held, ready, apply_options.limits)
     except UpgradeError as error:
-        await add_way_out(world.cluster, error, "apply")
+        await add_webhook_advice(world.cluster, error, "apply")
         if run is not None:
             with suppress(UpgradeError):  # the first error matters more
                 await run.history.record(apply_options.end_event(error, world.clock.now()))
@@ -103,7 +104,7 @@ async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) ->
     try:
         if ready.offline:
             async with explain_failed_wait(run):
-                await finish_in_flight(run, known=ready.takeover is None)
+                await finish_in_flight(run, has_journal=ready.takeover is None)
         return await take_lock(run, apply_options.who, create=not ready.locked, campaign=apply_options.campaign)
     except PlanError:
         if ready.takeover is not None:
@@ -134,6 +135,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
         await run.history.record(journal_event.Pause(pause))
     try:
         # A takeover fences first, because only fences stop the old client while the API server is down.
+        # The epoch decides, not `ready.takeover`: an interrupted takeover is resumed from its own journal.
         taking_over = run.fence.epoch > 1 and str(run.fence.epoch) not in run.history.taken_over
         if taking_over:
             await fence_control_planes(run)
@@ -153,7 +155,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await _clean_up_unchanged(run)
         elif run.campaign is not None:
             await record_stop(run, error)
-            run.campaign.with_approval(error)
+            run.campaign.add_approval_advice(error)
         elif isinstance(error, WindowClosedError) and _has_only_prepared(run):
             await _end_before_window(run, error)
         raise
@@ -179,7 +181,7 @@ async def _adopt(run: Run, examined: Examined) -> None:
         await run.history.record(journal_event.Prepared(name))
     for subject in examined.finished:
         if subject not in run.history.targets_done:
-            await run.history.record(journal_event.TargetDone(subject, between=0))
+            await run.history.record(journal_event.TargetDone(subject, between=0))  # this client has not timed it
 
 
 async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:

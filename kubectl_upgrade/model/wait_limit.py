@@ -22,7 +22,7 @@ class WaitLimit:
     seconds: int
     """the limit for objects that declare less"""
     cap_seconds: int
-    renews_cap: bool = False
+    cap_from_last_progress: bool = False
     """the cap also counts from the last progress, instead of from the start"""
     waited: float = 0
     idle: float = 0
@@ -30,21 +30,23 @@ class WaitLimit:
     _progress_at: float = 0
     _fewest: float = inf
 
-    def count(self, seconds: float, missing: float, *, behind_own_node: bool = False, restarted: bool = False) -> None:
+    def advance(
+        self, seconds: float, missing: float, *, waits_for_other_node: bool = False, resets_timer: bool = False
+    ) -> None:
         """Add elapsed time. It is progress if fewer things are `missing` than ever before.
 
-        `restarted`: an object's own time starts again. That can happen any number of times, so it is no progress.
+        `resets_timer`: an object gets its full time again. That can happen any number of times, so it is no progress.
         """
         self.waited += seconds
-        has_progressed = missing < self._fewest or behind_own_node
+        has_progressed = missing < self._fewest or waits_for_other_node
         self._fewest = min(self._fewest, missing)
-        self.idle = 0 if has_progressed or restarted else self.idle + seconds
+        self.idle = 0 if has_progressed or resets_timer else self.idle + seconds
         if has_progressed:
             self._progress_at = self.waited
 
     @property
     def is_at_cap(self) -> bool:
-        return self.waited - (self._progress_at if self.renews_cap else 0) >= self.cap_seconds
+        return self.waited - (self._progress_at if self.cap_from_last_progress else 0) >= self.cap_seconds
 
     async def has_expired(self, declared: Callable[[], Awaitable[int]]) -> bool:
         """`declared` may send requests, so it is only called when its result decides."""

@@ -4,7 +4,8 @@
 #
 # A client calls the verbs in this order: `fence` reserves the node, `start` starts an action, `wait` returns its output and result,
 # and `release` cleans up at the end. `stop` and `ask` talk to a running action, `fetch` and `receive` transfer files, and `look`
-# runs facts, the scripts that only read. The file has four parts: argument checks, state on disk, the verbs, and `main`.
+# runs facts, the scripts that only read. `present` only confirms that this script is installed.
+# The file has four parts: argument checks, state on disk, the verbs, and `main`.
 #
 # A client identifies itself with three words: RUN is the ID of the upgrade, EPOCH increases whenever another client takes that
 # run over, and OWNER is the client's own ID. Two kinds of run are special: that of the command `prepare`, which downloads ahead of
@@ -356,7 +357,8 @@ $(grep '^action ' "$directory/start")
 EOF
         case $action in try-control-plane | forecast-drains | backup-etcd) has_leftovers=yes ;; esac
         if [ "$action" = backup-etcd ]; then
-            id=${id:-${directory##*/upgrade-cp-}}
+            id=${id:-${directory##*/upgrade-cp-}} # the rest of the unit's name starts with the run's ID
+            # Append the backup's name to "$@", which is the only array in POSIX sh.
             set -- "$@" "$(short_id "$id")-$version"
         fi
     done
@@ -379,6 +381,7 @@ release() {
     fi
     busy=$(running_unit) || exit "$?"
     # A repair that has suspended another run returns the fence to it, unless the repair's own action is still running.
+    # If no action is running, $busy is empty, so grep finds no such file and the fence is returned.
     if is_repair "$run" && [ -e "$base/fence.suspended" ] && ! grep -qs "^fence $run " "$base/units/$busy/start"; then
         # the suspended run keeps its records, so that it can be resumed or aborted
         { mv "$base/fence.suspended" "$base/fence" && sync -d "$base" &&
@@ -392,6 +395,7 @@ release() {
         return
     fi
     # If a replacement of the kubelet or the static pods was interrupted, restore the old files before the undo data is deleted.
+    # put-back.sh is the action's copy of exchange-undo.sh, and `settle` makes it do that. Other versions rely on both names.
     undo_script=$base/keep-$run/exchange/put-back.sh
     [ ! -e "$undo_script" ] || /bin/sh "$undo_script" settle ||
         fail "$EX_IOERR" \
@@ -445,6 +449,7 @@ receive() {
     local caller="$1 $2 $3" sha256="$4" bytes="$5" path="$6" keep="$base/keep-$1" held partial checksum
     check_fence "$1" "$2" "$3"
     # An administrator installs the bundle to limit sudo to this script. Such a user must not upload binaries that then run as root.
+    # Such a bundle has no .ours file, and it is the only kind that contains facts/. Either sign is enough to refuse.
     [ -e "$bundle.ours" ] && [ ! -d "$bundle/facts" ] || fail "$EX_NOPERM" "an installed bundle accepts no uploads"
     held=$(current_fence)
     if [ "$held" != "$caller" ]; then

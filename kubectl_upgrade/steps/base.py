@@ -155,7 +155,8 @@ class Step:
     """a short description in the imperative, shown in progress and reviews"""
     WORK: ClassVar[Work]
     """the kind of work that reports count its time as. `prepare`: downloads, backups and trials. `kubeadm`: kubeadm,
-    and the restart with its files. `housekeeping`: it only accompanies other steps, so a stage's summary omits it"""
+    and the restart with its files. `housekeeping`: it only accompanies other steps, so a stage's summary omits it.
+    `rest`: any remaining work, such as installing packages"""
     SECONDS: ClassVar[tuple[int, int]]
     """its typical duration on a small control plane, and on any other target; 1 for a short step or a hook"""
     RESTARTS: ClassVar[frozenset[Restarted]]
@@ -182,7 +183,8 @@ class Step:
     RUNS_BEFORE_TURN: ClassVar[bool]
     """keeps a node in service indefinitely, so at the start of a stage it may run before the node's turn"""
     CHANGES: ClassVar[frozenset[Pinned]]
-    """the pinned state that it changes, such as `kubelet` or `manifests`; `held` changes only while it runs"""
+    """the pinned state that it changes, such as `kubelet` or `manifests`; `held` is the package manager's
+    hold on Kubernetes packages, which is lifted only while the step runs"""
     ACTION: ClassVar[str]
     """name of the action, if there is one: the step's own, unless it shares another step's"""
     ABORT_ACTION: ClassVar[str]

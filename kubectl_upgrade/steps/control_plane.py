@@ -67,7 +67,7 @@ class PrepareControlPlane(Step):
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
-        yield from (*kubeadm.ON_COPY, *kubeadm.RENEWAL)
+        yield from (*kubeadm.SOCKET_MIGRATION, *kubeadm.RENEWAL)
         yield from only("if the manifests have changed since the trial", *TRIAL_EFFECTS)
         yield from packages.late_download(site.packages)
 
@@ -96,7 +96,7 @@ class ReplaceControlPlane(OneRestart):
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
-        yield from kubeadm.ON_COPY
+        yield from kubeadm.SOCKET_MIGRATION
         yield from _replace_static_pods(self, site)
         yield from (kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
         yield from packages.install_kubelet(site.packages, self.version)

@@ -2,6 +2,9 @@
 
 `@step` declares what a step does to a node, and its docstring goes into the manual. `action` names the script in
 `node/actions/` that does the work, with its arguments and its timeout in seconds. `effects` lists what that changes.
+
+`Step` in `base.py` defines the settings. `work="rest"` is the reports' column for remaining work, `software="other"`
+means that no kubelet is installed, and `held` in `changes` is the package manager's hold on Kubernetes packages.
 """
 
 from __future__ import annotations
@@ -21,8 +24,8 @@ from kubectl_upgrade.steps.effects.restart import (
     RESTART_KUBELET,
     STOP_OTHER_CONTAINERS,
     before_stop,
-    exchange,
     kubelet_binary,
+    kubelet_replacement,
 )
 from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored_errors_argument
 from kubectl_upgrade.steps.targets import NodeTarget
@@ -59,7 +62,7 @@ class PrepareKubelet(ConfiguresWorker):
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, self.ignore_preflight_errors, kubeadm.ON_A_COPY)
-        yield from kubeadm.ON_COPY
+        yield from kubeadm.SOCKET_MIGRATION
         yield from packages.late_download(site.packages)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
@@ -91,7 +94,7 @@ class ReplaceKubelet(Step):
     version: Version
 
     def effects(self, site: Site) -> Effects:
-        yield from exchange()
+        yield from kubelet_replacement()
         yield from (kubelet_binary(site.packages), kubeadm.KUBELET_SETTINGS)
         again = kubeadm.upgrade("node", site.patches, note=kubeadm.ON_A_COPY)
         yield from only("if the prepared files are out of date", *again, kubeadm.SOCKET_ANNOTATION)
@@ -161,6 +164,8 @@ class RestartKubelet(Step):
         return Action("restart-kubelet", (str(self.version), target.packages), 900)
 
 
+# This step and the next restart the kubelet, but their actions wait for it themselves. Declaring the restart would
+# require a wait-node after each of them, and so invalidate released plans.
 @step(
     "point the kubelet at the control plane endpoint",
     work="housekeeping",
@@ -182,13 +187,14 @@ class KubeletViaEndpoint(Step):
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         endpoint = configuration.control_plane_endpoint
-        # The fallback is never used for a change: both the plan's validation and the node refuse such an endpoint.
+        # An endpoint that cannot be parsed gets port 0. That is safe: plan validation and the node both reject it.
         host, port = host_and_port(endpoint) or (endpoint, 0)
         return Action("kubelet-via-endpoint", (host, str(port)), ENDPOINT_LIMIT)
 
 
 # What an operator runs on a node that `abort` cannot reach. The previous server is saved on the node; the plan has
-# neither its address nor its port.
+# neither its address nor its port. The file's two lines, the previous and the current server, become $1 and $2. The
+# first sed escapes the brackets of IPv6 addresses for the second, which replaces $2 with $1.
 RESTORE_SERVER_BY_HAND = (
     r"""sudo sh -c 'set -- $(sed "s/[][]/\\\\&/g" /var/lib/upgrade-cp/keep-*/kubelet-server) && """
     """sed -i --follow-symlinks "s|$2|$1|" /etc/kubernetes/kubelet.conf && systemctl restart kubelet'"""

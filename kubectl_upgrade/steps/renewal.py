@@ -10,7 +10,7 @@ from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
-from kubectl_upgrade.steps.effects.restart import exchange, one_restart
+from kubectl_upgrade.steps.effects.restart import kubelet_replacement, one_restart
 from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 from kubectl_upgrade.steps.targets import NodeTarget
@@ -55,9 +55,9 @@ class ReconfigureNode(Renewal):
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
-        yield from (*kubeadm.ON_COPY, kubeadm.KUBELET_SETTINGS)
+        yield from (*kubeadm.SOCKET_MIGRATION, kubeadm.KUBELET_SETTINGS)
         if not site.is_control_plane:
-            yield from exchange()
+            yield from kubelet_replacement()
             return
         if self.names:
             yield command("kubeadm init phase certs apiserver", kubeadm.ON_A_COPY)

@@ -16,9 +16,11 @@ def after_one_disruption(
 ) -> list[Regression]:
     """`disruptions`: when each drain or reboot began and ended. The pods of a failed Node have a cause of their own."""
     failures = [
-        (regression.pod.failed_at, regression)
+        (regression.replica.failed_at, regression)
         for regression in unrelated
-        if regression.pod and regression.pod.pod and not health.tally(Workload(NODE, regression.pod.node)).unready
+        if regression.replica
+        and regression.replica.pod
+        and not health.tally(Workload(NODE, regression.replica.node)).unready
     ]
     if len(failures) < _SEVERAL:
         return []

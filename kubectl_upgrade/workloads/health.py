@@ -199,7 +199,7 @@ class Health:
         owner = self.owners.get(workload)
         return self.tally(workload).revisions | (owner.revisions if owner else frozenset())
 
-    def guarded_revisions(self, workload: Workload) -> frozenset[str]:
+    def revisions_to_protect(self, workload: Workload) -> frozenset[str]:
         """The templates that a run answers for if it finds the workload in this state.
 
         A ReplicaSet recreates a pod from the same template, so only those that work count. Other controllers may use
@@ -238,8 +238,8 @@ class BaselineEntry:
         ready = [pod for pod in health.live(workload) if pod.ready]
         if workload.is_per_node:
             nodes, everywhere = frozenset(pod.node for pod in ready), len(ready) == len(health.live(workload))
-            return cls(nodes=nodes, everywhere=everywhere, revisions=health.guarded_revisions(workload))
-        return cls(replicas=len(ready), revisions=health.guarded_revisions(workload))
+            return cls(nodes=nodes, everywhere=everywhere, revisions=health.revisions_to_protect(workload))
+        return cls(replicas=len(ready), revisions=health.revisions_to_protect(workload))
 
     @property
     def was_healthy(self) -> bool:
@@ -254,7 +254,7 @@ class BaselineEntry:
 class Baseline:
     """The workloads before the run's first change, and what the run has learned about them since."""
 
-    served: Mapping[Workload, BaselineEntry]
+    entries: Mapping[Workload, BaselineEntry]
     ignored: frozenset[str] = frozenset()
     """names of workloads and namespaces whose failure the operator has chosen to ignore"""
     taken_at: float = 0
@@ -285,23 +285,23 @@ class Baseline:
             for workload in served
             if not workload.is_per_node and (count := _crash_loops(health.tally(workload)))
         }
-        return cls(served=served, taken_at=now, crash_looping=loops)
+        return cls(entries=served, taken_at=now, crash_looping=loops)
 
     @property
     def healthy(self) -> list[Workload]:
         """The workloads that are compared."""
-        return [workload for workload, served in self.served.items() if served.was_healthy]
+        return [workload for workload, served in self.entries.items() if served.was_healthy]
 
     def with_generations(self, owners: Mapping[Workload, Owner]) -> Baseline:
         """Remember the generations, which later tell an edit from a revision that only a new controller computes."""
         return self.updated(
-            {workload: replace(self.served[workload], generation=owners[workload].generation) for workload in owners}
+            {workload: replace(self.entries[workload], generation=owners[workload].generation) for workload in owners}
         )
 
     def with_improvements(self, health: Health) -> Baseline:
         """Also guard what has begun to serve since: new workloads, more replicas, and new templates that work."""
-        new = (workload for workload in health.instances if workload not in self.served and _may_be_added(workload))
-        entries = {**self.served, **{workload: BaselineEntry() for workload in new if health.tally(workload).ready}}
+        new = (workload for workload in health.instances if workload not in self.entries and _may_be_added(workload))
+        entries = {**self.entries, **{workload: BaselineEntry() for workload in new if health.tally(workload).ready}}
         return self.updated({workload: self._improved(workload, entry, health) for workload, entry in entries.items()})
 
     def _improved(self, workload: Workload, served: BaselineEntry, health: Health) -> BaselineEntry:
@@ -310,19 +310,19 @@ class Baseline:
             entry = replace(entry, revisions=served.revisions | working)
         if workload.is_per_node:
             new = {pod.node for pod in tally.live if pod.ready and pod.node not in served.nodes}
-            new = {name for name in new if Workload(NODE, name) in self.served}
+            new = {name for name in new if Workload(NODE, name) in self.entries}
             return replace(entry, nodes=served.nodes | new) if new else entry
         # the new revision of an Argo Rollout may get no traffic, so its pods do not make up for those of the old one
         added = sum(pod.of_rollout and pod.revision in working for pod in tally.live)
         replicas = max(
             served.replicas,
-            tally.ready - self.unproven(workload, tally),
+            tally.ready - self.possible_crash_loops(workload, tally),
             min(served.replicas + added, len(tally.live)),
         )
         return entry if replicas == served.replicas else replace(entry, replicas=replicas)
 
-    def unproven(self, workload: Workload, tally: Tally) -> int:
-        """The replacement of a crash-looping pod starts without restarts, so it looks healthy until it has crashed."""
+    def possible_crash_loops(self, workload: Workload, tally: Tally) -> int:
+        """Count the Ready pods that may replace crash-looping ones: such a pod looks healthy until it has crashed."""
         if workload not in self.crash_looping:
             return 0
         new = sum(pod.ready and pod.created > self.taken_at for pod in tally.live)
@@ -330,19 +330,19 @@ class Baseline:
 
     def with_new_nodes(self, health: Health) -> Baseline:
         """Expect each DaemonSet that worked on all its nodes to work on those that have joined since, too."""
-        nodes = (node for node in health.instances if node.kind == NODE and node not in self.served)
+        nodes = (node for node in health.instances if node.kind == NODE and node not in self.entries)
         new = {node.name for node in nodes if health.tally(node).ready}
         entries = {
             workload: replace(served, nodes=served.nodes | (new & {pod.node for pod in health.live(workload)}))
-            for workload, served in self.served.items()
+            for workload, served in self.entries.items()
             if new and workload.kind == DAEMON_SET and served.everywhere
         }
         return self.updated(entries)
 
     def updated(self, entries: Mapping[Workload, BaselineEntry]) -> Baseline:
         """The baseline with these entries. It is the same object if they change nothing."""
-        changed = {workload: entry for workload, entry in entries.items() if self.served.get(workload) != entry}
-        return replace(self, served={**self.served, **changed}) if changed else self
+        changed = {workload: entry for workload, entry in entries.items() if self.entries.get(workload) != entry}
+        return replace(self, entries={**self.entries, **changed}) if changed else self
 
 
 def _crash_loops(tally: Tally) -> int:

@@ -321,10 +321,10 @@ class LastReplicas:
 
     def _untried_revisions(self, workload: Workload, health: Health) -> frozenset[str]:
         """The templates of somebody else's rollout, whose pods may never become Ready."""
-        if self.baseline is None or workload not in self.baseline.served:
+        if self.baseline is None or workload not in self.baseline.entries:
             return frozenset()
-        return untried_revisions(workload, self.baseline.served[workload], health, Scope(baseline=self.baseline))
+        return untried_revisions(workload, self.baseline.entries[workload], health, Scope(baseline=self.baseline))
 
     def _before(self, workload: Workload) -> int:
-        served = self.baseline.served.get(workload) if self.baseline else None
+        served = self.baseline.entries.get(workload) if self.baseline else None
         return served.replicas if served else 0

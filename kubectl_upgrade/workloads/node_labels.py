@@ -35,7 +35,9 @@ async def _is_needed(cluster: Cluster, record: NodeRecord, state: NodeState, key
     # An operator may have a DaemonSet for each value, such as a driver for each kernel. Without such a successor, the
     # template has to be read, because a DaemonSet deletes its pod from a node that it no longer selects.
     has_successor = any(identity(pod)[0].kind == DAEMON_SET and _selects_only(pod, key, new, old) for pod in here)
-    daemon_sets = {workload for workload in record.baseline.served if workload.kind == DAEMON_SET and not has_successor}
+    daemon_sets = {
+        workload for workload in record.baseline.entries if workload.kind == DAEMON_SET and not has_successor
+    }
 
     def pod_needs(obj: Json) -> bool:
         return identity(obj)[0] in moved and _selects_only(obj, key, old, new)

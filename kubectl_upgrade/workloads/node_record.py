@@ -96,7 +96,7 @@ class NodeRecord:
         return replace(
             self,
             subject=later.subject,
-            baseline=Baseline(served={**later.baseline.served, **self.baseline.served}),
+            baseline=Baseline(entries={**later.baseline.entries, **self.baseline.entries}),
             local={w: max(self.local.get(w, 0), later.local.get(w, 0)) for w in (*self.local, *later.local)},
             custom_owners={**later.custom_owners, **self.custom_owners},
             uncounted_pods={**self.uncounted_pods, **later.uncounted_pods},
@@ -127,7 +127,7 @@ class NodeRecord:
                 workload, reason = identity(pod)[0], f"{metadata['name']}: {reason_and_message(status)}"
                 failed = Replica(workload, state.name, ready=False, pod=metadata["name"], crash_looping=True)
                 lost = f"has lost a pod on {state.name}"
-                yield pod, Regression(workload=workload, node=state.name, state=lost, reason=reason, pod=failed)
+                yield pod, Regression(workload=workload, node=state.name, state=lost, reason=reason, replica=failed)
 
     def owners_of_removed_pods(self, state: NodeState | None) -> set[Workload]:
         """The owners of recorded run-to-completion pods that were evicted or deleted. Nothing recreates a bare pod."""

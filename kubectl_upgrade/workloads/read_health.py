@@ -109,7 +109,7 @@ class HealthReader:
 
     async def cluster(self, baseline: Baseline | None = None) -> Health:
         """Read the whole cluster, and the owners of those workloads that have fewer pods than in the baseline."""
-        has_dra = baseline is None or any(workload.kind == DRA_DRIVER for workload in baseline.served)
+        has_dra = baseline is None or any(workload.kind == DRA_DRIVER for workload in baseline.entries)
         requested_at = self.world.clock.now().timestamp()
         nodes, pods, csi, dra, services, endpoint = await _all(
             self.world.cluster.list_mapped("/api/v1/nodes", node_health, shape=NodeHealthShape),
@@ -122,7 +122,7 @@ class HealthReader:
         lists = {POD: pods, CSI_DRIVER: csi, DRA_DRIVER: dra, API_SERVICE: services}
         unread = {kind for kind, items in lists.items() if items is None}
         if pods is None and baseline is not None:
-            unread |= {workload.kind for workload in baseline.served} - _WITHOUT_PODS
+            unread |= {workload.kind for workload in baseline.entries} - _WITHOUT_PODS
         of_nodes = chain.from_iterable(node.instances for node in nodes)
         instances = chain(of_nodes, *(csi or ()), pods or (), dra or (), services or (), endpoint)
         run_id = self.short_run_id
@@ -136,7 +136,7 @@ class HealthReader:
         )
         self._selectors.note_namespaces(health)
         if baseline:
-            health = await self.with_owners(health, baseline.served, {node.name for node in nodes})
+            health = await self.with_owners(health, baseline.entries, {node.name for node in nodes})
         if self.readiness and pods is not None:
             await self.readiness.see_workloads(health, requested_at, is_cluster=True)
         return health

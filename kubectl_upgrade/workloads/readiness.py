@@ -105,8 +105,8 @@ class Readiness:
             if not timeline.served:
                 seen = max([last_seen - _UNSEEN_SECONDS, *(until for _, until in self._earlier[workload])])
                 timeline.pods[""] = _Pod(Replica(workload, "", ready=True), seen, ready_since=-inf)
-            if watched and workload in baseline.served:
-                timeline.revisions = baseline.served[workload].revisions
+            if watched and workload in baseline.entries:
+                timeline.revisions = baseline.entries[workload].revisions
         if not await self._record_changes(list(self._timelines)):
             await self.record({})
 

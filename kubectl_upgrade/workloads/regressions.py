@@ -67,7 +67,7 @@ class Regression:
     """such as `has 1 of 4 replicas Ready`"""
     reason: str
     """the reason that Kubernetes reports"""
-    pod: Replica | None = None
+    replica: Replica | None = None
     """a pod that is not Ready, whose events may say more"""
     suspects: frozenset[str] = frozenset()
     """uids of the pods that are not Ready and that the run answers for"""
@@ -90,25 +90,25 @@ class Regression:
         return self.workload, self.node
 
     @property
-    def owed(self) -> int:
+    def unexcused(self) -> int:
         """How many of the missing replicas the run answers for."""
         return self.missing - self.redeployed - self.unrelated
 
     @property
     def is_crash_looping(self) -> bool:
-        return bool(self.pod and self.pod.crash_looping)
+        return bool(self.replica and self.replica.crash_looping)
 
     @property
     def is_ours(self) -> bool:
         """Whether it has no excuse."""
-        return self.owed > 0 and not self.ignored
+        return self.unexcused > 0 and not self.ignored
 
     @property
     def excuse(self) -> Excuse | None:
         """Why it does not stop the run; None if it does."""
         if self.ignored:
             return ignored_excuse(self.workload)
-        if self.owed:
+        if self.unexcused:
             return None
         if self.unrelated:
             return unrelated_excuse(self.workload)
@@ -126,7 +126,7 @@ def regressions(baseline: Baseline, health: Health, scope: Scope) -> Iterator[Re
     judged = nodes.keys() - left_out - (health.in_process - scope.only_prepared if scope.between_nodes else frozenset())
     # a Node that is not Ready is one regression, not one for each of its pods
     judged_and_up = judged - down
-    for workload, served in baseline.served.items():
+    for workload, served in baseline.entries.items():
         if workload.kind in health.unread:
             continue
         if workload.is_per_node:
@@ -168,7 +168,7 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
                 ignored=scope.ignores(workload),
                 state=_STATES.get(workload.kind, "is not Ready on {}").format(node),
                 reason=_reason(pod) if pod else _MISSING[workload.kind],
-                pod=pod,
+                replica=pod,
                 terminates_at=pod.terminates_at if pod else 0,
                 seconds=_PRESSURE_SECONDS if workload.kind == CONDITION else 0,
             )
@@ -227,7 +227,7 @@ def lost_replicas(
         ignored=scope.ignores(workload),
         state="is not Available" if is_service else f"has {tally.ready} of {wanted} replicas Ready",
         reason=unready[0].reason if is_service else why_not_ready(workload, pod, health),
-        pod=pod,
+        replica=pod,
         suspects=suspect_uids,
         unrelated_pods=frozenset(pod.uid for pod in unrelated_pods),
         provisional=provisional_replicas(served, tally.live, others, scope),

@@ -92,7 +92,7 @@ def test_a_pod_that_was_ready_only_between_two_crashes_is_not_in_the_baseline():
 def test_a_crash_looping_workload_is_guarded_if_its_pod_recovers_but_not_if_it_is_only_replaced(created, guarded):
     baseline = Baseline.of(health(pod("db-0", status=restarting(ran=120, running_for=100))), NOW)
     later = health(pod("db-0", creationTimestamp=datetime.fromtimestamp(created, UTC).isoformat()))
-    assert decode_baseline(encode_baseline(baseline)).with_improvements(later).served[DB].replicas == guarded
+    assert decode_baseline(encode_baseline(baseline)).with_improvements(later).entries[DB].replicas == guarded
 
 
 def test_a_crash_loop_is_a_regression_also_while_its_container_runs():
@@ -123,12 +123,12 @@ def test_an_unrelated_failure_that_has_ended_excuses_no_other_pod():
     entry = BaselineEntry(replicas=2, unrelated=1, unrelated_pods=frozenset({"db-0"}))
     for broken, ours in (("db-0", False), ("db-1", True)):
         after = health(*(pod(name, ready=name != broken) for name in ("db-0", "db-1")))
-        assert [one.is_ours for one in regressions(Baseline(served={DB: entry}), after, Scope())] == [ours]
+        assert [one.is_ours for one in regressions(Baseline(entries={DB: entry}), after, Scope())] == [ours]
 
 
 @pytest.mark.parametrize(("seconds_ago", "ours"), [(2000, False), (950, True), (500, False)])
 def test_a_failure_just_after_the_control_plane_counts_however_late_it_is_seen(seconds_ago, ours):
-    baseline = Baseline(served={DB: BaselineEntry(replicas=1)}, taken_at=NOW - 1500, settled_at=NOW - 900)
+    baseline = Baseline(entries={DB: BaselineEntry(replicas=1)}, taken_at=NOW - 1500, settled_at=NOW - 900)
     since = datetime.fromtimestamp(NOW - seconds_ago, UTC).isoformat()
     after = health(
         pod("db-0", status={"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": since}]})
@@ -140,7 +140,7 @@ def test_a_failure_just_after_the_control_plane_counts_however_late_it_is_seen(s
 
 @pytest.mark.parametrize(("before", "ours"), [(1, False), (2, True)])
 def test_a_workload_that_failed_elsewhere_may_be_scaled_up_onto_a_changed_node(before, ours):
-    baseline = Baseline(served={DB: BaselineEntry(replicas=before)}, taken_at=NOW - 1500)
+    baseline = Baseline(entries={DB: BaselineEntry(replicas=before)}, taken_at=NOW - 1500)
     since = datetime.fromtimestamp(NOW - 100, UTC).isoformat()
     status = {"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": since}]}
     after = health(pod("db-0", "w2", status=status), pod("db-1", status=status))
@@ -173,7 +173,7 @@ def test_a_workload_that_is_being_moved_is_compared_when_its_node_is_finished():
     [({"w1"}, None, True), ({"w2"}, None, False), ({"w2"}, 0, True), ({"w2"}, NOW, False)],
 )
 def test_the_run_answers_for_its_nodes_and_for_the_pods_that_it_moved(touched, moved_after, ours):
-    baseline = Baseline(served={DB: BaselineEntry(replicas=1, moved_after=moved_after)})
+    baseline = Baseline(entries={DB: BaselineEntry(replicas=1, moved_after=moved_after)})
     after = health(pod("db-0", ready=False, creationTimestamp="2026-01-01T00:00:00Z"))
     assert [one.is_ours for one in regressions(baseline, after, Scope(touched=touched))] == [ours]
 
@@ -222,11 +222,11 @@ def test_the_baseline_of_5000_nodes_fits_into_a_lease():
     served |= {
         Workload("Deployment", f"a/b{n}"): BaselineEntry(replicas=3, revisions=frozenset({f"{n}"})) for n in range(3000)
     }
-    baseline = Baseline(served=served, ignored=frozenset({"a/b1"}))
+    baseline = Baseline(entries=served, ignored=frozenset({"a/b1"}))
     assert len(encode_baseline(baseline)) < 250_000
     assert decode_baseline(encode_baseline(baseline)) == baseline
 
 
-@pytest.mark.parametrize("text", ["", "not Base64", "AAAA", "ü", encode_baseline(Baseline(served={}))[:20]])
+@pytest.mark.parametrize("text", ["", "not Base64", "AAAA", "ü", encode_baseline(Baseline(entries={}))[:20]])
 def test_a_damaged_baseline_is_none(text):
     assert decode_baseline(text) is None

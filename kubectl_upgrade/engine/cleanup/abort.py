@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.cleanup.clean_up import (
     remaining_nodes,
     remove_marks,
 )
-from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_way_out
+from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_webhook_advice
 from kubectl_upgrade.engine.cleanup.undo import (
     cancel_etcd_downgrade,
     manual_undo,
@@ -68,7 +68,7 @@ async def abort(
         else:
             await _end_own_run(world, apply_options, without, plan)
     except UpgradeError as error:
-        await add_way_out(world.cluster, error, "abort")
+        await add_webhook_advice(world.cluster, error, "abort")
         raise
 
 

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.webhooks import policy_patches
 from kubectl_upgrade.world import Cluster
 
 
-async def add_way_out(cluster: Cluster, error: UpgradeError, command: str) -> None:
+async def add_webhook_advice(cluster: Cluster, error: UpgradeError, command: str) -> None:
     """Extend the error's advice if it, or a cause in its notes, is a failed webhook. `command`: `apply` or `abort`."""
     name = failed_webhook(str(error))
     if not name or not isinstance(error, ApiError | StepError):

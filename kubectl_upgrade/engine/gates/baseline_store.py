@@ -62,10 +62,10 @@ class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
 
 def encode_baseline(baseline: Baseline) -> str:
     """The baseline as compressed JSON in Base64."""
-    nodes = sorted({node for served in baseline.served.values() for node in served.nodes})
+    nodes = sorted({node for served in baseline.entries.values() for node in served.nodes})
     position = {node: number for number, node in enumerate(nodes)}
     entries = []
-    for workload, served in sorted(baseline.served.items()):
+    for workload, served in sorted(baseline.entries.items()):
         positions = sorted(position[node] for node in served.nodes)
         distances = [index - before for before, index in zip([0, *positions], positions, strict=False)]
         entry = _Entry(*workload, served.replicas, sorted(served.revisions), distances, served.moved_after)
@@ -108,7 +108,7 @@ def decode_baseline(text: str) -> Baseline | None:
     except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
         return None
     return Baseline(
-        served=served,
+        entries=served,
         ignored=frozenset(map(visible, stored.ignored)),
         taken_at=stored.taken_at,
         settled_after=stored.settled_after,
@@ -146,14 +146,14 @@ async def save(run: Run, baseline: Baseline) -> None:
     if len(text) > _LONGEST:
         shared = replace(shared, before=snapshot_store.shorten_snapshot(shared.before, _LONGEST_SNAPSHOT))
         text = encode_baseline(shared)
-    while len(text) > _LONGEST and shared.served:
-        largest = sorted(shared.served.items(), key=lambda pair: -pair[1].replicas - len(pair[1].nodes))
+    while len(text) > _LONGEST and shared.entries:
+        largest = sorted(shared.entries.items(), key=lambda pair: -pair[1].replicas - len(pair[1].nodes))
         kept = dict(largest[: len(largest) * 3 // 4])
-        shared = replace(shared, served=kept, excuses=shared.excuses | {SHORTENED_BASELINE})
+        shared = replace(shared, entries=kept, excuses=shared.excuses | {SHORTENED_BASELINE})
         text = encode_baseline(shared)
-    if shared.served is not baseline.served:
+    if shared.entries is not baseline.entries:
         run.notify_once(
-            f"if another client takes over this run, its health gate will only cover the {len(shared.served)} "
+            f"if another client takes over this run, its health gate will only cover the {len(shared.entries)} "
             "largest workloads"
         )
     try:

@@ -36,7 +36,7 @@ async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> Non
     gone = {name for name, uid in planned.items() if uid not in health.node_uids}
     if not run.plan.managed:  # otherwise the plan itself replaces Nodes
         before = (
-            workload for workload, served in scope.baseline.served.items() if workload.kind == NODE and served.nodes
+            workload for workload, served in scope.baseline.entries.items() if workload.kind == NODE and served.nodes
         )
         gone |= {workload.name for workload in before if workload not in health.instances}
     judged = {excuse.subject for excuse in scope.baseline.excuses}

@@ -32,7 +32,7 @@ async def follow_readiness(run: Run, baseline: Baseline | None) -> None:
 
     outages = {Workload(*subject): spans for subject, spans in earlier.outages.items()}
     run.health.readiness = Readiness(run.world.clock, run.clocks_ahead, record)
-    await run.health.readiness.begin(baseline or Baseline(served={}), outages, earlier.watched_until)
+    await run.health.readiness.begin(baseline or Baseline(entries={}), outages, earlier.watched_until)
 
 
 async def note_kubelet_restart(call: StepCall[Step]) -> None:

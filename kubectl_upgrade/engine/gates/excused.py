@@ -21,7 +21,7 @@ def scope_of(run: Run, **changes: Any) -> Scope:
     now = run.world.clock.now().timestamp()
     scope = Scope(
         touched=run.state(NodeRecords).touched,
-        baseline=run.replicas.baseline or Baseline(served={}),
+        baseline=run.replicas.baseline or Baseline(entries={}),
         now=now,
         read_at=now,
         surged=run.plan.surge,
@@ -58,12 +58,12 @@ async def note_excuses(run: Run, *excuses: Excuse) -> None:
 
 async def note_failures(run: Run, regressions: Iterable[Regression]) -> None:
     """Remember that the run answers for these workloads until they recover, whatever others do to them meanwhile."""
-    baseline = run.replicas.baseline or Baseline(served={})
+    baseline = run.replicas.baseline or Baseline(entries={})
     # control plane components exit whenever their API server restarts, and are never excused
     ours = (
         loss
         for loss in regressions
-        if loss.is_ours and loss.workload.kind != STATIC_POD and loss.workload in baseline.served
+        if loss.is_ours and loss.workload.kind != STATIC_POD and loss.workload in baseline.entries
     )
     if new := {loss.workload: loss.untried_revisions for loss in ours if loss.workload not in baseline.failing}:
         await _store(run, replace(baseline, failing={**baseline.failing, **new}))

@@ -79,7 +79,7 @@ async def ensure_baseline(run: Run) -> Baseline:
     if baseline is None:
         health = await run.api(run.health.cluster)
         baseline = Baseline.of(health, run.world.clock.now().timestamp())
-        revised = [workload for workload in baseline.served if workload.kind in {STATEFUL_SET, DAEMON_SET}]
+        revised = [workload for workload in baseline.entries if workload.kind in {STATEFUL_SET, DAEMON_SET}]
         baseline = baseline.with_generations(await run.api(lambda: run.health.owners(revised)))
         baseline = replace(baseline, cordoned=health.cordoned_by_others)
         run.replicas.observe(health)
@@ -94,10 +94,10 @@ async def ensure_baseline(run: Run) -> Baseline:
             run.state(HealthGate).baseline_is_fresh = True
         count = sum(workload.runs_pods for workload in baseline.healthy)
         run.note(f"health baseline: {several(count, 'workload')} with Ready pods")
-    for workload, entry in baseline.served.items():
+    for workload, entry in baseline.entries.items():
         run.health.static_pods.expect(workload, entry.nodes)
     for name in sorted(run.ignored_workloads):
-        if not any(is_ignored(workload.name, {name}) for workload in baseline.served):
+        if not any(is_ignored(workload.name, {name}) for workload in baseline.entries):
             run.note(
                 f"--ignore-workload {name}: the health baseline has no workload of this name, "
                 "so it only applies if the run finds one on a node"
@@ -333,7 +333,9 @@ def _moved_from(run: Run, nodes: Collection[str]) -> set[Workload]:
 def _unrelated(regressed: Sequence[Regression], scope: Scope) -> list[Regression]:
     """Those with this excuse that may lose it. What fails on workers that await their rollback never does."""
     excused = (loss for loss in regressed if loss.excuse and loss.excuse.kind is Kind.UNRELATED)
-    return [loss for loss in excused if (loss.pod.node if loss.pod else loss.node) not in scope.awaiting_rollback]
+    return [
+        loss for loss in excused if (loss.replica.node if loss.replica else loss.node) not in scope.awaiting_rollback
+    ]
 
 
 def _without_coincidences(run: Run, regressed: list[Regression], health: Health, scope: Scope) -> list[Regression]:
@@ -345,8 +347,8 @@ def _without_coincidences(run: Run, regressed: list[Regression], health: Health,
 
 def _had_failed_before_its_move(lost: Regression, baseline: Baseline) -> bool:
     """The replacement of a broken pod always fails soon after the drain, which says nothing about that drain."""
-    served = baseline.served[lost.workload]
-    return bool(served.unrelated and lost.pod and served.is_replacement(lost.pod))
+    served = baseline.entries[lost.workload]
+    return bool(served.unrelated and lost.replica and served.is_replacement(lost.replica))
 
 
 def _disruptions(run: Run) -> Iterator[tuple[float, float]]:
@@ -369,9 +371,9 @@ def _with_findings(baseline: Baseline, health: Health, regressed: Sequence[Regre
     losses = {loss.workload: loss for loss in regressed if not loss.node}
     entries = {
         workload: with_unrelated(entry, losses.get(workload))
-        for workload, entry in baseline.served.items()
+        for workload, entry in baseline.entries.items()
         if (entry.unrelated or workload in losses) and is_compared(workload)
     }
-    recovered = set(filter(is_compared, baseline.failing)) - {loss.workload for loss in regressed if loss.owed}
+    recovered = set(filter(is_compared, baseline.failing)) - {loss.workload for loss in regressed if loss.unexcused}
     failing = {workload: untried for workload, untried in baseline.failing.items() if workload not in recovered}
     return replace(baseline.updated(entries), failing=failing)

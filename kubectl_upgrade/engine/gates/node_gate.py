@@ -69,7 +69,7 @@ class _NodeComparison:
     moved_pods: MovedPods = field(init=False)
 
     async def _read_state(self) -> NodeState | None:
-        recorded_kinds = {workload.kind for workload in self.record.baseline.served}
+        recorded_kinds = {workload.kind for workload in self.record.baseline.entries}
         state = await self.run.health.node(self.name, drivers_of=recorded_kinds)
         self.is_gone = state is None
         return state
@@ -122,7 +122,7 @@ class _NodeComparison:
 
     async def _unready_api_server(self) -> list[Regression]:
         """Ask a control plane node whether its API server is ready, because the pod's status shows that much later."""
-        if _API_SERVER not in self.record.baseline.served or self.name not in self.run.machines:
+        if _API_SERVER not in self.record.baseline.entries or self.name not in self.run.machines:
             return []
         hosts = await probe_hosts(self.run.world.nodes, [self.run.machines[self.name]], ("apiserver",))
         host = hosts[self.name]
@@ -140,7 +140,7 @@ class _NodeComparison:
             excuse = ignored_excuse(problem.workload) if scope.ignores(problem.workload) else problem.excuse
             if excuse is None:
                 unexcused.append(problem)
-            elif problem.workload in scope.baseline.served:
+            elif problem.workload in scope.baseline.entries:
                 # The comparison of the cluster at the end of the run finds this excuse again, so it need not be saved.
                 report_excuse(self.run, excuse)
             else:
@@ -151,10 +151,10 @@ class _NodeComparison:
         """Compare what belongs to this node, such as its DaemonSet pods, static pods, drivers and devices."""
         if state is None:
             return []
-        per_node = {workload: entry for workload, entry in self.record.baseline.served.items() if workload.is_per_node}
+        per_node = {workload: entry for workload, entry in self.record.baseline.entries.items() if workload.is_per_node}
         health = await self.run.health.with_owners(state.health, per_node, {self.name})
         scope = scope_of(self.run, touched=None, between_nodes=True)
-        return list(regressions(Baseline(served=per_node), health, scope))
+        return list(regressions(Baseline(entries=per_node), health, scope))
 
     async def _missing_replicas(self, workloads: Sequence[Workload]) -> list[Regression]:
         """Find the workloads whose pods have left this node and are not yet Ready elsewhere."""
@@ -164,7 +164,7 @@ class _NodeComparison:
         health = await self.moved_pods.read(workloads)
         if health is None:
             return []
-        recorded = {workload: self.record.baseline.served[workload] for workload in workloads}
+        recorded = {workload: self.record.baseline.entries[workload] for workload in workloads}
         health = await run.health.with_owners(health, recorded, read_owners=shared_reads(run).owners)
         custom_owners = await self._custom_owners(workloads, health)
         health = replace(health, owners={**health.owners, **custom_owners})
@@ -187,7 +187,7 @@ class _NodeComparison:
         owners = {}
         for workload in workloads:
             owner = self.record.custom_owners.get(workload)
-            pods_before = self.record.baseline.served[workload].replicas
+            pods_before = self.record.baseline.entries[workload].replicas
             pods_now = len(health.live(workload))
             if owner is None or pods_now >= pods_before:
                 continue
@@ -223,7 +223,7 @@ class _NodeComparison:
             elif pod or job_state == "active":
                 reason = why_not_ready(owner, pod, health)
                 problems.append(
-                    Regression(workload=owner, state=state, reason=reason, pod=pod, seconds=_JOB_BACK_OFF_SECONDS)
+                    Regression(workload=owner, state=state, reason=reason, replica=pod, seconds=_JOB_BACK_OFF_SECONDS)
                 )
         return problems
 
@@ -271,7 +271,7 @@ async def require_nodes_recovered(
         return list(chain.from_iterable([await node.everything(awaited) for node in nodes]))
 
     def is_delayed(left: Sequence[Regression]) -> bool:
-        has_unschedulable_pod = any(problem.pod and problem.pod.unschedulable for problem in left)
+        has_unschedulable_pod = any(problem.replica and problem.replica.unschedulable for problem in left)
         return has_unschedulable_pod and is_changing_workers(run)
 
     for _ in range(_MAX_WAITS):

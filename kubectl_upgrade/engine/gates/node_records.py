@@ -77,13 +77,13 @@ def _decoded(run: Run, text: str) -> NodeRecord | None:
     baseline = baseline_store.decode_baseline(stored.baseline)
     if baseline is None or stored.run != run.short_id:
         return None
-    if not all(workload.has_valid_namespace for workload in baseline.served if workload.kind in OWNER_RESOURCES):
+    if not all(workload.has_valid_namespace for workload in baseline.entries if workload.kind in OWNER_RESOURCES):
         return None
     local = {Workload(kind, name): count for kind, name, count in stored.local}
     return NodeRecord(
         subject=stored.subject,
         baseline=baseline,
-        local={w: count for w, count in local.items() if w in baseline.served and w.has_valid_namespace},
+        local={w: count for w, count in local.items() if w in baseline.entries and w.has_valid_namespace},
         custom_owners=dict(stored.custom_owners),
         uncounted_pods={
             uid: Workload(*map(visible, owner))

@@ -3,6 +3,9 @@
 The *baseline* says how healthy each workload of the cluster was before the run; a node's *record* is its equivalent for
 one node. A *per-node* workload, such as a DaemonSet or a driver, must return on the same node. A *replicated* one may
 return anywhere. A *revision* is a pod template, and an *excuse* is a reason why a failure is not the run's fault.
+
+A node's record is *unfinished* until the node has passed its gate. The node is *recovering* once its steps are done,
+and *inherited* if an earlier apply left it so. It is *touched* from the end of its steps for the rest of the run.
 """
 
 from __future__ import annotations
@@ -64,7 +67,7 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     records.recovering.discard(name)
     records.inherited.discard(name)
 
-    on_node = Baseline.of(state.health, run.world.clock.now().timestamp()).served
+    on_node = Baseline.of(state.health, run.world.clock.now().timestamp()).entries
     healthy_here = {workload: entry for workload, entry in on_node.items() if entry.was_healthy}
     replicated = [workload for workload in state.health.instances if not workload.is_per_node]
     health = await run.api(lambda: _pods_of(run, state, replicated)) or Health(instances={})
@@ -82,7 +85,7 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
         _note_moves(run, health, replicated)
     record = NodeRecord(
         subject=str(stage_target),
-        baseline=Baseline(served=expected),
+        baseline=Baseline(entries=expected),
         local=ready_here,
         custom_owners=await _custom_owners(run, state, ready_here),
         uncounted_pods=state.uncounted_pods(),
@@ -110,7 +113,8 @@ async def _pods_of(run: Run, state: NodeState, workloads: Collection[Workload]) 
 
     # List a workload again if the reused list disagrees with what was just read from the node.
     reused = [workload for workload in workloads if reads.listed_at(workload) < began]
-    await reads.pods([workload for workload in reused if is_outdated(workload)])
+    outdated = [workload for workload in reused if is_outdated(workload)]
+    await reads.pods(outdated)  # only refreshes the cache that the next line reads
     return await reads.pods(workloads, since=-inf)  # the latest lists, whatever their age
 
 
@@ -127,12 +131,12 @@ async def _custom_owners(run: Run, state: NodeState, workloads: Iterable[Workloa
 
 
 def _baseline(run: Run) -> Baseline:
-    return run.replicas.baseline or Baseline(served={})
+    return run.replicas.baseline or Baseline(entries={})
 
 
 def _expected_on(run: Run, node: str) -> dict[Workload, BaselineEntry]:
     """Return the baseline's entries for the per-node workloads that were Ready on this node."""
-    served, cache = _baseline(run).served, run.state(_PerNodeCache)
+    served, cache = _baseline(run).entries, run.state(_PerNodeCache)
     if cache.workloads is None:
         per_node = (workload for workload in served if workload.is_per_node)
         cache.workloads = [workload for workload in per_node if workload.kind not in {NODE, ENDPOINT.kind}]
@@ -156,15 +160,17 @@ def _note_earlier_failures(run: Run, state: NodeState, health: Health, replicate
         if instances:
             failures.append(f"{workload} is {'true' if workload.kind == CONDITION else 'not Ready'} on {state.name}")
         elif workload.kind != DAEMON_SET:
-            # The comparison at the end of the run names what is unhealthy, but could not tell that this is missing.
+            # It has disappeared from the node. The run's final report only finds what exists and is unhealthy, so
+            # record the excuse now.
             excuses.add(unrelated_excuse(workload))
     has_per_node_failures = bool(entries)
 
     for workload in replicated:
-        if before := baseline.served.get(workload):
+        if before := baseline.entries.get(workload):
             lost = lost_replicas(workload, before, health, scope)
             entries[workload] = with_unrelated(before, lost)
-            has_new_failures = entries[workload].unrelated > before.unrelated
+            unrelated_count = entries[workload].unrelated  # replicas whose failure is not the run's fault
+            has_new_failures = unrelated_count > before.unrelated
             if lost and has_new_failures and state.health.tally(workload).unready:
                 failures.append(str(lost))
 
@@ -188,22 +194,24 @@ def _per_node_entries(run: Run, node: str, healthy: Mapping[Workload, BaselineEn
 def _expected_replicas(run: Run, workload: Workload, health: Health) -> BaselineEntry:
     """Count the replicas that must be Ready afterwards: those that are now, and those that the run is still moving."""
     baseline, tally = _baseline(run), health.tally(workload)
-    in_baseline = baseline.served.get(workload)
-    in_records = (record.baseline.served.get(workload) for record in run.state(NodeRecords).unfinished.values())
+    in_baseline = baseline.entries.get(workload)
+    in_records = (record.baseline.entries.get(workload) for record in run.state(NodeRecords).unfinished.values())
     highest_in_records = max(filter(None, in_records), key=lambda entry: entry.replicas, default=None)
     earlier_entries = [entry for entry in (in_baseline, highest_in_records) if entry]
 
-    # What is missing since then, without an excuse, was evicted from other nodes and has yet to become Ready.
+    # A replica that those entries count, and that is missing without an excuse, was evicted from another node.
     losses = (lost_replicas(workload, entry, health, scope_of(run)) for entry in earlier_entries)
-    moving = max((lost.owed for lost in losses if lost), default=0)
+    moving = max((lost.unexcused for lost in losses if lost), default=0)
 
-    # The replacement of a crash-looping pod is Ready until it crashes too, so it must not raise the baseline's count.
-    proven = tally.ready - baseline.unproven(workload, tally)
+    # Expect the replicas that are Ready now. Beyond the baseline's count, expect only the stable ones, because the
+    # replacement of a crash-looping pod is Ready until it crashes too.
+    stable = tally.ready - baseline.possible_crash_loops(workload, tally)
     replicas_in_baseline = in_baseline.replicas if in_baseline else 0
-    serving = min(tally.ready, max(replicas_in_baseline, proven))
+    serving = min(tally.ready, max(replicas_in_baseline, stable))
 
-    revisions = health.guarded_revisions(workload).union(*(entry.revisions for entry in earlier_entries))
-    return BaselineEntry(replicas=serving + moving, revisions=revisions, moved_after=tally.newest)
+    revisions = health.revisions_to_protect(workload).union(*(entry.revisions for entry in earlier_entries))
+    newest_pod_created_at = tally.newest  # any later pod may replace one that this node's drain evicts
+    return BaselineEntry(replicas=serving + moving, revisions=revisions, moved_after=newest_pod_created_at)
 
 
 def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None:
@@ -211,10 +219,10 @@ def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None
     baseline = _baseline(run)
     entries = {}
     for workload in workloads:
-        if entry := baseline.served.get(workload):
+        if entry := baseline.entries.get(workload):
             tally = health.tally(workload)
             moved_after = tally.newest if entry.moved_after is None else entry.moved_after
             # A StatefulSet may recreate an evicted pod from a revision that no pod has yet.
-            unused_revisions = health.guarded_revisions(workload) - tally.revisions
+            unused_revisions = health.revisions_to_protect(workload) - tally.revisions
             entries[workload] = replace(entry, moved_after=moved_after, revisions=entry.revisions | unused_revisions)
     run.replicas.baseline = baseline.updated(entries)

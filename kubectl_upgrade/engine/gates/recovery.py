@@ -49,7 +49,7 @@ Key = tuple[Workload, str]
 
 def _may_need_other_node(lost: Regression) -> bool:
     """Whether its pod may be bound to a cordoned node, or keep exiting until a database on such a node is back."""
-    return lost.lacks_pods or bool(lost.pod and (lost.pod.unschedulable or lost.pod.crash_looping))
+    return lost.lacks_pods or bool(lost.replica and (lost.replica.unschedulable or lost.replica.crash_looping))
 
 
 @dataclass(slots=True)
@@ -64,7 +64,7 @@ class Recovery:
     is_delayed: Callable[[Sequence[Regression]], bool] = lambda _: False
     """whether the run's work on other nodes may be what these regressions are waiting for"""
     node: str = ""
-    """the node that stays cordoned during this wait. It only waits for nodes that were cordoned before it"""
+    """the node that stays cordoned during this wait. Only nodes that were cordoned earlier can extend the wait"""
     meanwhile: Callable[[], Awaitable[None]] | None = None
     """called after each round of the wait"""
     expire: Callable[[], None] = lambda: None
@@ -92,10 +92,11 @@ class Recovery:
             return
         condition = run.control_plane_watch.during(self._condition(quiet_until=clock.monotonic() + _QUIET_SECONDS))
         # The limit counts rounds instead of reading a clock, so the time for which this machine sleeps does not count.
-        limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, renews_cap=True)
-        limit.count(0, self._missing_replicas())
+        limit = limit or WaitLimit(_RECOVERY_SECONDS, run.plan.recovery_limit_seconds, cap_from_last_progress=True)
+        limit.advance(0, self._missing_replicas())  # the starting point for measuring progress
         unanswered_seconds = 0
         known_pods = self._unready_uids()
+        # `out_of_service` lists the nodes in the order in which they were cordoned.
         cordoned_earlier = set(takewhile(lambda name: name != self.node, run.out_of_service))
         while True:
             pause = max(1.0, min(_PAUSE_SHARE * limit.waited, _LONGEST_PAUSE))
@@ -120,16 +121,17 @@ class Recovery:
             # Nodes that are in such a wait themselves do not count: two waits must never extend each other.
             cordoned_earlier -= run.state(NodeRecords).recovering
             is_other_node_cordoned = not cordoned_earlier.isdisjoint(run.out_of_service)
-            limit.count(
+            limit.advance(
                 round_seconds,
                 self._missing_replicas(),
-                behind_own_node=is_other_node_cordoned and any(map(_may_need_other_node, remaining)),
-                restarted=not self._answered or has_new_pods or self.is_delayed(remaining),
+                waits_for_other_node=is_other_node_cordoned and any(map(_may_need_other_node, remaining)),
+                resets_timer=not self._answered or has_new_pods or self.is_delayed(remaining),
             )
             if self._answered and remaining and await limit.has_expired(self._declared_seconds):
-                at_ceiling = limit.is_at_cap and limit.renews_cap
+                # Only the default limit above counts its cap from the last progress, and that cap is the plan's.
+                at_plan_limit = limit.is_at_cap and limit.cap_from_last_progress
                 await note_failures(run, remaining)
-                raise await self._error(clock.monotonic() - self._began_at, at_ceiling=at_ceiling)
+                raise await self._error(clock.monotonic() - self._began_at, at_plan_limit=at_plan_limit)
 
     async def _after_round(self, remaining: Sequence[Regression]) -> None:
         """Look for nodes that are leaving the cluster, remember which workloads are broken, and tell the operator."""
@@ -186,7 +188,7 @@ class Recovery:
         if self._has_read_warnings or run.world.clock.monotonic() - self._began_at < _WARNINGS_AFTER_SECONDS:
             return
         self._has_read_warnings = True
-        pods = [lost.pod for lost in remaining if lost.pod and lost.pod.uid]
+        pods = [lost.replica for lost in remaining if lost.replica and lost.replica.uid]
         starting = [pod.awaited for pod in pods if not pod.crash_looping]
         with suppress(AccessError):
             warnings = await last_warnings(run.world.cluster, starting[:_MAX_EXPLAINED])
@@ -195,10 +197,10 @@ class Recovery:
 
     def _is_broken(self, lost: Regression) -> bool:
         """Whether the workload has a pod that is failing, and not merely starting after an eviction."""
-        replica, baseline = lost.pod, self.run.replicas.baseline
+        replica, baseline = lost.replica, self.run.replicas.baseline
         if not replica or not replica.pod:  # there is no unready pod to judge by
             return False
-        entry = baseline.served.get(lost.workload) if baseline else None
+        entry = baseline.entries.get(lost.workload) if baseline else None
         if entry is None:
             return False
         if not entry.is_replacement(replica):
@@ -211,7 +213,7 @@ class Recovery:
         return [lost for lost in self.latest if lost.key in self._awaited]
 
     def _unready_uids(self) -> set[str]:
-        return {lost.pod.uid for lost in self._remaining() if lost.pod and lost.pod.uid}
+        return {lost.replica.uid for lost in self._remaining() if lost.replica and lost.replica.uid}
 
     def _missing_replicas(self) -> int:
         return sum(lost.missing for lost in self._remaining())
@@ -222,7 +224,7 @@ class Recovery:
         began_timestamp = clock.now().timestamp() - (clock.monotonic() - self._began_at)
         limits = [0]
         for lost in self._remaining():
-            replica = lost.pod
+            replica = lost.replica
             if lost.terminates_at:  # the replacement is only created once the old pod is gone
                 limits.append(int(lost.terminates_at - began_timestamp) + _RECOVERY_SECONDS)
             if replica and replica.node in self.run.state(WatchedNodes).leaving:
@@ -237,7 +239,7 @@ class Recovery:
             limits.append(max(lost.seconds, self._start_seconds.get(lost.workload, 0)))
         return max(limits)
 
-    async def _error(self, seconds: float, *, at_ceiling: bool) -> StepError:
+    async def _error(self, seconds: float, *, at_plan_limit: bool) -> StepError:
         """Build the error of a timeout. It names every workload once, and explains the first ones."""
         by_workload: dict[Workload, list[Regression]] = {}
         for lost in self._remaining():
@@ -251,11 +253,11 @@ class Recovery:
         if further := list(by_workload)[_MAX_EXPLAINED:]:
             lines.append(f"  and {len(further)} more: {', '.join(map(str, further))}")
         names = ",".join(dict.fromkeys(workload.name for workload in by_workload))
-        pods = [first.pod.awaited for first, *_ in by_workload.values() if first.pod and first.pod.uid]
-        ceiling = " (the plan's recoveryLimitSeconds)" if at_ceiling else ""
+        pods = [first.replica.awaited for first, *_ in by_workload.values() if first.replica and first.replica.uid]
+        which_limit = " (the plan's recoveryLimitSeconds)" if at_plan_limit else ""
         return StepError(
             f"{self.consequence}: workloads that were healthy before the run have not recovered after {seconds:.0f} "
-            f"s{ceiling}:\n" + "\n".join(lines),
+            f"s{which_limit}:\n" + "\n".join(lines),
             fix=f"repair them, then run apply again; or, to continue anyway, add `--ignore-workload {names}`, which "
             "the run then neither checks nor protects" + (". The flag accepts a namespace" if further else ""),
         ).with_awaited(Awaited(nodes=[lost.node for lost in self._remaining() if lost.node], pods=pods))

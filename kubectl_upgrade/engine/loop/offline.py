@@ -22,13 +22,13 @@ from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.targets import machine
 
 
-async def finish_in_flight(run: Run, *, known: bool) -> None:
+async def finish_in_flight(run: Run, *, has_journal: bool) -> None:
     """Fence the control planes, then run or attach to the remaining actions of the one in progress.
 
     This stops before the first step that needs the API server, and does nothing if no action was started. A new action
     only starts if the nodes report that etcd and the other control planes can tolerate the loss of this one.
 
-    `known` means that this client has the run's journal, and therefore its plan. In a takeover, the plan cannot be
+    With `has_journal`, this client knows that its plan is that of the run. In a takeover, the plan cannot be
     verified against the lock yet, so only actions that were already started continue. Raises PlanError if the node
     recorded different arguments than the plan has.
     """
@@ -44,7 +44,7 @@ async def finish_in_flight(run: Run, *, known: bool) -> None:
         past = in_flight.past
         run.raise_if_stopped(str(past.stage_target))
         attempt = past.attempt(planned)
-        if not known and not _was_started(past, planned):
+        if not has_journal and not _was_started(past, planned):
             run.note(
                 f"not starting {planned.name}: without the API server, this plan cannot be verified as the run's plan"
             )

@@ -2,7 +2,10 @@
 
 An *action* is the shell script of a step. It runs as a systemd unit, so it survives a lost connection or a killed
 client. Each *attempt* has its own unit, whose name ends with the attempt's number. Starting a unit that already exists
-only *attaches* to it, which is how a later apply picks up its result. After a reboot, the next attempt starts.
+only *attaches* to it, which is how a later apply waits for an attempt that is still running.
+
+An attempt has either *exited* with a code, or was *interrupted* by a reboot or *stopped* by a signal; in those two
+cases the next attempt starts. An action that *ends* itself early, on request or to protect its node, has exited.
 """
 
 from __future__ import annotations
@@ -72,7 +75,7 @@ class ActionRunner:
     """the subcommand that retries a failed action"""
     stop: Stop = field(default_factory=Stop)
     preparatory: bool = False
-    """the action is non-disruptive and required, such as a backup. Nothing is left half done if it is not restarted"""
+    """the action only prepares the upgrade, as a backup does, so the run can safely stop when it is interrupted"""
     reboots: bool = False
     """the action may reboot the node, so the node may be unreachable for up to its `limit_seconds`"""
     if_lost: Callable[[], Awaitable[str]] | None = None
@@ -91,8 +94,8 @@ class ActionRunner:
     async def __call__(self, action: Action, attend: Attend | None = None) -> str:
         """Run the action and return its output. Raises StepError unless it exits 0.
 
-        A stop request, such as Ctrl-C, interrupts only a trial or a forecast, and then raises StoppedError. So does
-        a preparatory action that somebody stops on the node.
+        Raises StoppedError if a stop request, such as Ctrl-C, has ended a trial or a forecast, or if somebody has
+        stopped a preparatory action on the node. Other actions run to their end despite a stop request.
         """
         deadline = self.clock.monotonic() + action.limit_seconds
         first_number = self._first_attempt_number()
@@ -106,7 +109,7 @@ class ActionRunner:
                 if attend is not None:
                     await attend(partial(self._still_runs, unit, action, deadline))
                 status = await self._wait(unit, action, deadline)
-            if self._was_stopped(status, action):
+            if self._stops_the_run(status, action):
                 self.stop.ask(f"{action.name} was stopped on {self.machine.name} from outside this command")
                 self.raise_if_stopped()
             if status.state == "exited":
@@ -141,7 +144,7 @@ class ActionRunner:
         has_failed = last.state == "exited" and last.exit_code not in {0, ENDED_BY_NODE, ENDED_ON_REQUEST}
         if has_failed and not self.may_retry(self._unit_name(last.number)):
             return last.number  # attaching to it reports its failure again
-        return last.number + 1
+        return last.number + 1  # also after exit 0: the caller skips finished steps, so this one has to be repeated
 
     def _unit_name(self, attempt_number: int) -> str:
         return f"{unit_stem(self.fence.run, self.id)}-{attempt_number}"
@@ -158,7 +161,8 @@ class ActionRunner:
         request = partial(self.nodes.stop, self.machine, self.fence, unit)
         return forwarding_stop(self.stop, lambda: retry_ssh(self.clock, request), on_failure)
 
-    def _was_stopped(self, status: UnitStatus, action: Action) -> bool:
+    def _stops_the_run(self, status: UnitStatus, action: Action) -> bool:
+        """Whether somebody has stopped the action, and it is safe to leave it unfinished."""
         if status.state == "stopped":
             return self.preparatory
         return status.exit_code == ENDED_ON_REQUEST and action.name in STOPPABLE_ACTIONS
@@ -262,7 +266,7 @@ class ActionRunner:
         """The additional seconds that an action gets on a slow node. A reboot gets none: its limit is in the plan."""
         if self.reboots:
             return 0
-        return action.limit_seconds * (status.slowness - 1)
+        return action.limit_seconds * (status.slowness - 1)  # a factor from 1, for a normal node, to 10
 
 
 @dataclass(frozen=True, slots=True)

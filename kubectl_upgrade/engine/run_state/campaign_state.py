@@ -115,11 +115,11 @@ class CampaignState:
             error = StoppedError(f"campaign {self.name} is paused at {self.at}: {self.message}", "check the cluster")
         else:
             error = StepError(f"campaign {self.name} has failed at {self.at}: {self.message}", "fix the cause")
-        return self.with_approval(error)
+        self.add_approval_advice(error)
+        return error
 
-    def with_approval(self, error: UpgradeError) -> UpgradeError:
+    def add_approval_advice(self, error: UpgradeError) -> None:
         """Add to the error how the campaign continues."""
         if self.needs_approval and error.resumable:
             error.approval = self.approval
             error.fix = f"{error.fix}; the campaign continues only with --approve {self.approval}".removeprefix("; ")
-        return error

@@ -5,7 +5,7 @@
 # It also reports the manifests and kubeadm's ConfigMaps as they are and as the upgrade will write them, for the client to compare.
 #
 # A shell cannot enter new namespaces, so the script runs itself again for each stage. The `case` at its end chooses the stage.
-#   1. start_stages    on the node: check that it has the capacity, and watch the other stages
+#   1. watch_stages    on the node: check that it has the capacity, and watch the other stages
 #   2. prepare_copy    in new mount and PID namespaces: write the new manifests, and copy etcd's data
 #   3. run_components  also in a new network namespace: start the components, and read every object through the new API server
 #
@@ -40,7 +40,7 @@ for argument; do
         add-ons=stay) add_ons_stay=yes ;;
         *=sha256:*)
             check_argument MANIFEST "$argument" "$reviewed_pattern"
-            reviewed="$reviewed $argument"
+            reviewed="$reviewed $argument" # node-copy.sh initializes and reads this list
             ;;
         emulated=*)
             check_argument EMULATED "$argument" 'emulated=1\.[0-9]{1,4}'
@@ -63,20 +63,22 @@ is_rollback() {
     [ -n "$backup" ]
 }
 
-# `rewritten` names the ConfigMaps that kubeadm will rewrite: all, add-ons, or nothing.
+# Which ConfigMaps will kubeadm rewrite? The value is `all` or `add-ons`, or empty if it rewrites none.
 if is_rollback || [ -n "$emulated" ] || [ -n "$add_ons_stay" ]; then
-    rewritten=
+    maps_to_rewrite=
 elif [ -n "$reviewed" ]; then
-    rewritten=add-ons
+    maps_to_rewrite=add-ons
 else
-    rewritten=all
+    maps_to_rewrite=all
 fi
 # The report about those ConfigMaps is saved here, so that a trial that is skipped can print it again.
+# It is first written to $saved_report.new. That file exists only if the rewrite has succeeded, or was left to another node.
 saved_report=$UPGRADE_CP_KEEP/config-maps-$version
 
 # A rollback may come hours after the run's backup, so it takes a new snapshot of etcd instead of using that one.
 if is_rollback; then new_snapshot=yes; else new_snapshot=; fi
-# The libraries use these two in the advice of their error messages.
+# Advice for the libraries' error messages: how to retry, and how to continue without a trial.
+# action.sh sets `abort_first` to "run 'kubectl upgrade-cp abort' and ", or to nothing in `prepare`, which has no run to abort.
 if in_prepare; then retry_with='run prepare again'; fi
 without_trial="use $version untested: ${abort_first}plan again with --no-trial"
 
@@ -89,8 +91,9 @@ not_tried() {
     exit 0
 }
 
-# Stage 1. It notes which live components are healthy: if their current version fails in a trial too, the trial itself is at fault.
-start_stages() {
+# Stage 1. Note which live components are healthy, then run the other stages. trial-control.sh needs that list if a new component
+# fails: it then tries the current version too, and if that fails although it is healthy on the node, the trial itself is at fault.
+watch_stages() {
     [ -z "$keep_snapshot" ] || share_snapshot
     find_proven_components
     run_in_namespaces "$@"
@@ -109,10 +112,10 @@ prepare_copy() {
         done
     fi
     settings=$(settings_hash)
-    [ -z "$rewritten" ] || settings=$settings-$(config_maps_hash)
+    [ -z "$maps_to_rewrite" ] || settings=$settings-$(config_maps_hash)
     # A rollback's trial is never skipped: objects may have been written since the last one.
     if ! is_rollback && has_report_if_needed && tried_before "$settings"; then
-        [ -z "$rewritten" ] || cat "$saved_report"
+        [ -z "$maps_to_rewrite" ] || cat "$saved_report"
         exit 0
     fi
     echo "$settings" >"$trial_dir/settings"
@@ -120,7 +123,7 @@ prepare_copy() {
 }
 
 has_report_if_needed() {
-    [ -z "$rewritten" ] || [ -e "$saved_report" ]
+    [ -z "$maps_to_rewrite" ] || [ -e "$saved_report" ]
 }
 
 # Stage 3. The components can reach only each other.
@@ -152,9 +155,9 @@ run_components() {
     # Start the other two components, and try kubeadm's changes to the ConfigMaps meanwhile.
     start_component kube-controller-manager
     start_component kube-scheduler
-    if [ -n "$rewritten" ] && [ -z "$reads_objects" ]; then
+    if [ -n "$maps_to_rewrite" ] && [ -z "$reads_objects" ]; then
         : >"$saved_report.new" # the node that has read the objects has also reported the ConfigMaps
-    elif [ -n "$rewritten" ] && ! try_config_maps; then
+    elif [ -n "$maps_to_rewrite" ] && ! try_config_maps; then
         new_proof='' # without a proof, the next node tries them
     fi
     await_component kube-controller-manager component_is_ready kube-controller-manager
@@ -164,7 +167,7 @@ run_components() {
     # Report the success. `seconds` then becomes an estimate of the real restart, from which that restart's timeout is derived.
     seconds=$(($(seconds_since_boot) - trial_began))
     if [ -n "$reads_objects" ]; then
-        report_success "$keys keys of etcd, $kinds kinds of objects, $seconds s"
+        report_success "$keys keys of etcd, $kinds kinds of objects, $seconds s" # read_objects has set both counts
         [ -z "$new_proof" ] || report_objects_read "$new_proof:$seconds"
     else
         report_success "its objects equal those that another node's trial has read, $seconds s"
@@ -175,7 +178,7 @@ run_components() {
     seconds=$((seconds + UPGRADE_CP_DATABASE * 30 / 1024))
 
     # Save the result, for a later trial with the same settings and for the restart.
-    if [ -n "$rewritten" ]; then
+    if [ -n "$maps_to_rewrite" ]; then
         mv "$saved_report.new" "$saved_report" 2>/dev/null || rm -f "$saved_report"
     fi
     {
@@ -214,7 +217,7 @@ try_config_maps() {
     local checked=yes
     read_config_maps old >"$trial_dir/documents"
     check_kept_settings || checked=''
-    if ! { rewrite_config_maps "$rewritten" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$saved_report.new"; }; then
+    if ! { rewrite_config_maps "$maps_to_rewrite" >>"$trial_dir/documents" && cp "$trial_dir/documents" "$saved_report.new"; }; then
         rm -f "$saved_report.new"
     fi
     cat "$trial_dir/documents"
@@ -232,8 +235,9 @@ report_success() {
         "($1, $(memory_mib) MiB)"
 }
 
+# trial-stages.sh sets the variable: `copy` for stage 2, and `start` for stage 3, which starts the components. It is unset in stage 1.
 case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
-    *) start_stages "$@" ;;
+    *) watch_stages "$@" ;;
 esac

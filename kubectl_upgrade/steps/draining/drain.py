@@ -41,12 +41,12 @@ from kubectl_upgrade.world import Json
 @step(
     "cordon and drain",
     work="drain",
-    seconds=(9, 6),
+    seconds=(9, 6),  # typical durations: on a control plane, and on a worker
     restarts=(),
     software="none",
     requires=None,
-    before_actions=True,
-    until="uncordon-node",
+    before_actions=True,  # a resumed run does not drain again once the node's actions are done
+    until="uncordon-node",  # actions after that step do not need the drain
     undo="uncordon-node",
     changes={"cordoned"},
     permissions=(
@@ -60,9 +60,11 @@ class DrainNode(Step):
 
     Only pods that are on the node at the cordon are evicted. The last Ready replica of a workload stays until another
     one is Ready, unless no other node can take the workload. The only pod of a Deployment in the plan's `surge` is
-    not evicted: a rolling restart replaces it. With `unfinishedWork`, the drain first waits for pods whose work an
-    eviction would lose. Pods that cannot move and that their workload needs are evicted last. That wait, the other
-    evictions and these last ones may each take `timeoutSeconds`.
+    not evicted: a rolling restart replaces it.
+
+    A drain has up to three phases, and each may take `timeoutSeconds`. First, with `unfinishedWork`, it waits for pods
+    whose work an eviction would lose. Then it evicts most pods. Last, it evicts the pods that cannot run on another
+    node and whose workload is down without them.
 
     If the drain times out, the node is uncordoned, provided that this run cordoned it. The run then stops, or continues
     with the other nodes.
@@ -70,9 +72,9 @@ class DrainNode(Step):
 
     timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
     max_timeout_seconds: Seconds | None = None
-    """extend the timeout up to this total: it then counts from the last progress, lasts as long as a pod's grace
-    period, probes or activeDeadlineSeconds allow, and pauses for nodes that the run has drained earlier. Without this
-    field, `timeoutSeconds` is fixed
+    """the total to which the timeout may be extended. The timeout starts again after each progress, and while the
+    drain may be waiting for a node that the run has drained earlier. It is longer if a pod's grace period, probes or
+    activeDeadlineSeconds need more time. Without this field, `timeoutSeconds` is fixed
     """
     on_timeout: Literal["stop", "skip-node"] = field(default="stop", metadata=SHOWN)
     """`skip-node`: leave this worker at its version and continue with the others; the run ends with a list of skipped
@@ -83,9 +85,10 @@ class DrainNode(Step):
     unmanaged_pods: Literal["delete", "stop"] = field(default="stop", metadata=SHOWN)
     """what to do with pods that no controller would recreate on another node"""
     unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "evict"
-    """what to do with pods whose work an eviction would lose: those that run to completion without a controller, those
-    of Jobs without a retry left, busy GitHub runners, and those that can finish and have an autoscaler's do-not-evict
-    annotation. With `wait`, a worker is skipped if they have not finished in time, and at a control plane the run stops
+    """what to do with pods whose work an eviction would lose. These are pods without a controller that run to
+    completion, pods of Jobs with no retry left, busy GitHub runners, and pods that can finish and have an autoscaler's
+    do-not-evict annotation. With `wait`, if they do not finish in time, the run skips a worker, or stops at a control
+    plane
     """
     keep_majority: bool = False
     """keep a majority of each StatefulSet Ready if it has no PodDisruptionBudget"""
@@ -116,7 +119,7 @@ class DrainNode(Step):
             await cordon(context)
             if self.unfinished_work != "evict":
                 await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.limit())
-            await evictions.begin(resumed=is_resumed, majority=partial(self._needs_majority, pdbs))
+            await evictions.begin(resumed=is_resumed, needs_majority=partial(self._needs_majority, pdbs))
             await evictions.finish(self.limit())
         except EvictionRefusedError as error:
             message = await _give_up(context, error.message)
@@ -136,6 +139,7 @@ class DrainNode(Step):
         """
         on_node = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
         pods = [pod for pod in on_node if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
+        # A pod that may finish first is not checked yet. If it is still there later, each round of evictions checks it.
         self._require_evictable([pod for pod in pods if not self._may_finish_first(pod)])
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
         matchers = await context.replicas.health.pdbs.fresh()
@@ -160,6 +164,7 @@ class DrainNode(Step):
         """Raise EvictionRefusedError if the plan forbids evicting any of these pods."""
         if self.unmanaged_pods == "stop":
             without_controller = [pod for pod in pods if controller(pod) is None]
+            # For a pod that could have finished, `_may_lose` has already decided whether it may be evicted.
             names = [pod_name(pod) for pod in without_controller if not self._may_finish_first(pod)]
             if names:
                 raise EvictionRefusedError(

@@ -58,7 +58,9 @@ class EvictedLast:
             return Loss(workload)
         return None
 
-    async def is_their_turn(self, left: Sequence[Json], held_by_operators: Collection[str], limit_seconds: int) -> bool:
+    async def is_their_turn(
+        self, left: Sequence[Json], blocked_by_controllers: Collection[str], limit_seconds: int
+    ) -> bool:
         """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
         if self._has_unknown_volumes:
             return bool(self.waiting)
@@ -68,7 +70,7 @@ class EvictedLast:
             if pod["metadata"]["uid"] not in self.waiting
             and not (pod["metadata"]["uid"] in self._losses and pod["metadata"].get("deletionTimestamp"))
         }
-        if not self.waiting or not others.issubset(held_by_operators):
+        if not self.waiting or not others.issubset(blocked_by_controllers):
             self._only_operators_since = None
             return False
         if others:

@@ -56,7 +56,7 @@ class Evictions:
     """The evictions of one drain. Each pod has its own pause between attempts."""
 
     context: StepContext
-    refuse: Callable[[Sequence[Json]], None]
+    require_evictable: Callable[[Sequence[Json]], None]
     """raises EvictionRefusedError for pods that the plan forbids to evict"""
     falls_back: bool = False
     """evict the only pod of a Deployment if its rolling restart fails"""
@@ -75,7 +75,7 @@ class Evictions:
     """uids of the pods that were on the node at the cordon"""
     _holds: dict[str, Hold] = field(default_factory=dict)
     """pod's uid → why the last round did not try to evict it"""
-    _overdue: set[str] = field(default_factory=set)
+    _expired_holds: set[str] = field(default_factory=set)
     """uids of the pods whose hold has ended with the first timeout"""
     _awaited_pods: Sequence[Json] = ()
     """the pods that the drain is waiting for"""
@@ -103,12 +103,12 @@ class Evictions:
         self._awaited_pods = [pod for pod in remaining if _uid(pod) not in self._evicted_last.waiting]
         return remaining
 
-    async def begin(self, *, resumed: bool = False, majority: Callable[[Json], bool] = lambda _: False) -> None:
-        """Reserve the replicas that may be evicted at once. `majority` says whether a pod's workload has a quorum."""
+    async def begin(self, *, resumed: bool = False, needs_majority: Callable[[Json], bool] = lambda _: False) -> None:
+        """Claim the pods that their workloads can spare now, so that a parallel drain does not count on them."""
         running = [pod for pod in await self.remaining() if not _is_terminating(pod)]
         to_evict = [pod for pod in running if not surged_deployment(self.context, pod)]
-        members = {_uid(pod) for pod in to_evict if majority(pod)}
-        await self.context.replicas.begin(self.context.node.name, to_evict, resumed=resumed, members=members)
+        quorum_uids = {_uid(pod) for pod in to_evict if needs_majority(pod)}
+        await self.context.replicas.begin(self.context.node.name, to_evict, resumed=resumed, members=quorum_uids)
 
     async def finish(self, limit: WaitLimit) -> None:
         """Evict the pods, and wait until they are gone. Raises StepError on timeout.
@@ -129,12 +129,12 @@ class Evictions:
                 return await wait_for(self, f"{name} drained", replace(limit))  # a copy, so its time starts again
             except StepError as error:
                 firm_holds = [hold for hold in self._holds.values() if hold.firm]
-                can_end_holds = self._holds and not firm_holds and not self._overdue
+                can_end_holds = self._holds and not firm_holds and not self._expired_holds
                 if not can_end_holds:
                     fix = firm_holds[0].fix if firm_holds else _UNBLOCK + self._evicted_last.advice()
                     raise StepError(error.message, fix).with_awaited(self._awaited()) from error
-            # The first timeout ends the holds, and their pods get the same time again to leave.
-            self._overdue = set(self._holds)
+                # The first timeout ends the holds. Wait again, so that their pods get the same time to leave.
+                self._expired_holds = set(self._holds)
 
     def _awaited(self) -> Awaited:
         """Collect the pods that explain a timeout: those that do not terminate, and replacements that do not start."""
@@ -151,7 +151,7 @@ class Evictions:
         """Count the work that is left, to measure progress. Each pod has to be evicted, and then to terminate."""
         return sum(1 if _is_terminating(pod) else 2 for pod in self._awaited_pods)
 
-    def is_behind_own_node(self) -> bool:
+    def may_wait_for_other_node(self) -> bool:
         """Whether an eviction may be waiting for a replica that can only run on another node that this run drained."""
         has_unevicted_pods = not all(map(_is_terminating, self._awaited_pods))
         return has_unevicted_pods and self.context.follows_other_node()
@@ -178,7 +178,7 @@ class Evictions:
             self._evicted_last.waiting.clear()
             return None
         running = [pod for pod in pods if not _is_terminating(pod)]
-        self.refuse(running)
+        self.require_evictable(running)
         self._holds = await self._find_holds(running)
         await self._evicted_last.choose(running)
         for pod in running:
@@ -193,8 +193,8 @@ class Evictions:
 
         blocked = [pod for pod in running if _uid(pod) in self._wait_reasons]
         refused = [pod for pod in blocked if _uid(pod) not in self._holds]
-        held_by_operators = self._refusals.held_by_operators(refused)
-        if await self._evicted_last.is_their_turn(pods, held_by_operators, self._limit_seconds):
+        blocked_by_controllers = self._refusals.blocked_by_controllers(refused)
+        if await self._evicted_last.is_their_turn(pods, blocked_by_controllers, self._limit_seconds):
             return None  # `finish` continues with the pods that are evicted last
         reasons = self._describe_blocked(blocked)
         reasons += await self._describe_terminating([pod for pod in pods if _is_terminating(pod)])
@@ -205,9 +205,9 @@ class Evictions:
 
     async def _find_holds(self, pods: Sequence[Json]) -> dict[str, Hold]:
         """Hold the pods that a rolling restart is replacing, and those that their workload cannot spare yet."""
-        holds = await self._surge.held(pods, self._overdue)
+        holds = await self._surge.held(pods, self._expired_holds)
         others = [pod for pod in pods if _uid(pod) not in holds]
-        holds |= await self.context.replicas.held(self.context.node.name, others, self._overdue)
+        holds |= await self.context.replicas.held(self.context.node.name, others, self._expired_holds)
         return holds
 
     async def _try_to_evict(self, pod: Json) -> None:

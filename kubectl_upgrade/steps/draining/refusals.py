@@ -33,8 +33,8 @@ class Refusals:
     _budgets: dict[str, Pdb] = field(default_factory=dict)
     """the same key → its PodDisruptionBudget"""
 
-    def held_by_operators(self, refused: Sequence[Json]) -> set[str]:
-        """The uids of the pods that an operator may be holding: with its PodDisruptionBudget, or with a webhook."""
+    def blocked_by_controllers(self, refused: Sequence[Json]) -> set[str]:
+        """The uids of the pods whose eviction an application's controller may be blocking, with a PDB or a webhook."""
         budgets = {pod["metadata"]["uid"]: self._budgets.get(_key(pod)) for pod in refused}
         known = [budget for budget in budgets.values() if budget]
         return {uid for uid, budget in budgets.items() if not budget or may_wait_for_other_pods(budget, known)}

@@ -65,7 +65,7 @@ class UnfinishedWork:
     def missing(self) -> int:
         return len(self._held)
 
-    def is_behind_own_node(self) -> bool:
+    def may_wait_for_other_node(self) -> bool:
         return False
 
     async def declared_seconds(self) -> int:

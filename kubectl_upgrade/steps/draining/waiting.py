@@ -25,7 +25,7 @@ class DrainPart(Protocol):
     def missing(self) -> int:
         """A number that falls with each progress."""
 
-    def is_behind_own_node(self) -> bool:
+    def may_wait_for_other_node(self) -> bool:
         """Whether it may be waiting for another node of this run."""
 
     async def declared_seconds(self) -> int:
@@ -47,7 +47,7 @@ async def wait_for(part: DrainPart, what: str, limit: WaitLimit, every_seconds: 
         except AccessError as error:
             remaining = error.message
         gap, polled_at = min(clock.monotonic() - polled_at, _LONGEST_GAP_SECONDS), clock.monotonic()
-        limit.count(gap, part.missing(), behind_own_node=part.is_behind_own_node())
+        limit.advance(gap, part.missing(), waits_for_other_node=part.may_wait_for_other_node())
         if remaining and not limit.is_at_cap and await limit.has_expired(part.declared_seconds):
             raise StepError(f"timed out after {limit.waited:.0f} s waiting for {what}: {remaining}")
         return remaining

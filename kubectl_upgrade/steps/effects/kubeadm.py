@@ -16,7 +16,7 @@ KUBEADM_BACKUPS = file("/etc/kubernetes/tmp/", "kubeadm's backups")
 HEALTH_CHECK = api("{create,delete}", "jobs", "kube-system/upgrade-health-check*")
 SOCKET_ANNOTATION = api("patch", "nodes", NODE, "kubeadm's cri-socket annotation")
 # lib/node-copy.sh: kubeadm moves the runtime's socket from the Node to this file, so it cannot stay in the copy
-ON_COPY = (file("/var/lib/kubelet/instance-config.yaml", "if missing"), SOCKET_ANNOTATION)
+SOCKET_MIGRATION = (file("/var/lib/kubelet/instance-config.yaml", "if missing"), SOCKET_ANNOTATION)
 CLUSTER_CONFIGURATION = (
     api("{create,update}", "configmaps", "kube-system/{kubeadm,kubelet}-config"),
     api("{create,update}", "{roles,rolebindings}", "kube-{system,public}/kubeadm:*"),

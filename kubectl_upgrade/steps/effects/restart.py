@@ -47,7 +47,7 @@ def before_stop(configuration: ClusterConfiguration) -> Effects:
     yield from VIRTUAL_IP
 
 
-def exchange() -> Effects:
+def kubelet_replacement() -> Effects:
     """node/lib/restart/one-restart.sh, on any node."""
     yield from SANDBOX_IMAGE
     yield file("/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf", "temporary")
@@ -62,7 +62,7 @@ def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
     yield from before_stop(configuration)
     if hold:
         yield from CONNECTION_HOLD
-    yield from exchange()
+    yield from kubelet_replacement()
     yield other("stops the old components with SIGTERM, or SIGKILL if they hang")
     yield from only("if pods with volumes keep running", other("pauses the kubelet until the API server authorizes it"))
     yield api("update", "leases", "kube-system/kube-{controller-manager,scheduler}", "releases those of this node")

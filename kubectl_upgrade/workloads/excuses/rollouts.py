@@ -18,7 +18,7 @@ def untried_revisions(workload: Workload, served: BaselineEntry, health: Health,
     if workload.name in scope.surged or (owner and owner.rolled_out):
         return frozenset()
     # a new kube-controller-manager may compute another hash for a template that nobody has edited
-    before = scope.baseline.served.get(workload)
+    before = scope.baseline.entries.get(workload)
     if owner and owner.generation and before and before.generation == owner.generation:
         return frozenset()
     new = health.revisions(workload) - served.revisions

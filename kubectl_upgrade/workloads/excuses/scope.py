@@ -28,7 +28,7 @@ class Scope:
 
     touched: Container[str] | None = None
     """the run answers for these nodes and for the pods that it has moved. None: for all nodes"""
-    baseline: Baseline = field(default_factory=lambda: Baseline(served={}))
+    baseline: Baseline = field(default_factory=lambda: Baseline(entries={}))
     """that of the whole run, also if a node is compared with its own record"""
     now: float = 0
     """when the comparison began, in seconds since 1970"""
@@ -93,7 +93,7 @@ def unrelated_replicas(
     """
     remembered = remembered_replicas(served, live)
     # a node's record does not count the replicas that had failed before it was taken
-    is_whole_run = served is scope.baseline.served.get(workload)
+    is_whole_run = served is scope.baseline.entries.get(workload)
     return max(remembered, sum(pod.failed_at > scope.baseline.taken_at for pod in others) if is_whole_run else 0)
 
 

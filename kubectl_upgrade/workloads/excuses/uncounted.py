@@ -13,7 +13,7 @@ SHORTENED_BASELINE = Excuse(Kind.NOT_COMPARED, "the smallest workloads", "they d
 
 def evicted_pods(baseline: Baseline, health: Health) -> Iterator[Excuse]:
     """For the pods without a controller that are gone after the drain of their node."""
-    for workload, served in baseline.served.items():
+    for workload, served in baseline.entries.items():
         is_gone = POD not in health.unread and not health.live(workload)
         if workload.kind == POD and served.moved_after is not None and is_gone:
             yield Excuse(Kind.EVICTED, str(workload), "its node was drained, and it had no controller")
@@ -22,7 +22,7 @@ def evicted_pods(baseline: Baseline, health: Health) -> Iterator[Excuse]:
 def scaled_down(baseline: Baseline, health: Health) -> Iterator[Excuse]:
     """For the workloads that want fewer pods than in the baseline, or have been deleted."""
     up = {node.name for node in health.instances if node.kind == NODE and health.tally(node).ready}
-    for workload, served in baseline.served.items():
+    for workload, served in baseline.entries.items():
         owner, wanted, name = health.owners.get(workload), health.replicas_wanted(workload), str(workload)
         if workload.kind == DAEMON_SET:
             without_pod = (served.nodes & up) - {pod.node for pod in health.live(workload)}
