@@ -1,9 +1,9 @@
-"""How long a run waits for an action on a slow node."""
+"""How long a run waits for an action on a slow node, and how often it restarts an interrupted one."""
 
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import cast
 
 import pytest
@@ -59,3 +59,30 @@ async def test_an_action_may_take_longer_on_a_slow_node():
 async def test_the_limit_follows_the_slowness_unless_the_plan_sets_it(slowness, reboots, limit):
     with pytest.raises(StepError, match=f"after {limit} s"):
         await runner(slowness, reboots=reboots)(Action("example", (), 120))
+
+
+@dataclass
+class InterruptingNode:
+    """A node on which the attempts end in these states, without an exit code."""
+
+    states: tuple[str, ...]
+    starts: int = 0
+
+    async def start(self, *_):
+        self.starts += 1
+
+    async def wait(self, _machine, _unit, _seconds, offset):
+        return UnitStatus(self.states[self.starts - 1], None, "", offset)
+
+
+@pytest.mark.parametrize(
+    ("states", "blames_reboots"),
+    [(("interrupted",) * 3, True), (("interrupted", "stopped", "stopped"), True), (("stopped",) * 3, False)],
+)
+async def test_only_real_restarts_are_announced_and_the_advice_fits_the_cause(states, blames_reboots):
+    node, lines = InterruptingNode(states), []
+    with pytest.raises(StepError) as raised:
+        await replace(runner(1), nodes=node, progress=lines.append)(Action("example", (), 120))
+    assert (node.starts, len(lines)) == (3, 2)
+    assert ("reboots" in raised.value.fix) == blames_reboots
+    assert ("journalctl" in raised.value.fix) != blames_reboots

@@ -39,7 +39,7 @@ StillRuns: TypeAlias = Callable[[], Awaitable[bool]]
 Attend: TypeAlias = Callable[[StillRuns], Awaitable[None]]
 """The client's part of an action that needs one. It is called after each start of the action."""
 _WAIT_SECONDS, _POLL_SECONDS = 30, 2  # how long one request waits for a unit: normally, and while attending it
-# if a node reboots more often than this during one action, an operator has to investigate
+# if one action is interrupted this often, an operator has to investigate
 _ATTEMPTS_PER_APPLY = 3
 # longer than a reboot takes
 _UNREACHABLE_SECONDS = 600
@@ -100,7 +100,9 @@ class ActionRunner:
         deadline = self.clock.monotonic() + action.limit_seconds
         first_number = self._first_attempt_number()
         may_be_rebooting = self.reboots and self.last is not None
-        for number in range(first_number, first_number + _ATTEMPTS_PER_APPLY):
+        last_number = first_number + _ATTEMPTS_PER_APPLY - 1
+        has_rebooted = self.reboots
+        for number in range(first_number, last_number + 1):
             unit = self._unit_name(number)
             seconds_queued = await self._start(unit, action, back_by=deadline if may_be_rebooting else None)
             deadline += seconds_queued
@@ -118,11 +120,17 @@ class ActionRunner:
             # The action was interrupted. Unless it is preparatory, it has to be finished even after a stop request.
             if self.preparatory:
                 self.raise_if_stopped()
+            has_rebooted |= status.state == "interrupted"
+            if number == last_number:
+                break
             cause = "a signal on" if status.state == "stopped" else "a reboot of"
             self.progress("has rebooted" if self.reboots else f"was interrupted by {cause} the node; starting it again")
+        question = f"why {self.machine.name} reboots"
+        if not has_rebooted:
+            question = f"what stops it, with `journalctl -u {unit}` on the node"
         raise StepError(
             f"{self.id}: {action.name} was interrupted {_ATTEMPTS_PER_APPLY} times on {self.machine.name}",
-            fix=f"find out why {self.machine.name} reboots, then run {self.command} again",
+            fix=f"find out {question}, then run {self.command} again",
         )
 
     def warn(self, text: str) -> None:
