@@ -9,7 +9,9 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.cli.commands.apply import perform
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
+from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.model.errors import LockedError, PlanError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import After, Plan, Waiver
@@ -356,4 +358,18 @@ async def test_a_control_plane_that_does_not_come_up_runs_as_before_and_is_repla
     node.kubelet.extra_flags.clear()
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
+    assert_upgraded(operator.model)
+
+
+async def test_a_stop_during_the_checks_of_a_resumed_run_unlocks_the_state_directory():
+    operator = Operator(sample(1, 1))
+    plan = await operator.plan()
+    when_stage_begins(operator, "workers", lambda: operator.stop.ask("stopped"))
+    with pytest.raises(StoppedError):
+        await operator.apply(plan)
+    operator.on_event = None
+    already_stopped = ApplyOptions(who="ops", watch=lambda _: None, stop=operator.stop)
+    with pytest.raises(StoppedError):
+        await perform(operator.world(), plan, already_stopped, confirm=False)
+    await operator.apply(plan)
     assert_upgraded(operator.model)

@@ -262,20 +262,22 @@ async def perform(
     from kubectl_upgrade.engine.apply import execute, preflight
 
     ready = await preflight(world, plan, take_over, apply_options.campaign, apply_options.command)
-    if ready.examined is not None:
-        print_check_results([result for result in ready.examined.check_results if result not in shown])
-        for note in ready.examined.notes:
-            notify(f"  note  {note}")
-    if ready.takeover is not None:
-        notify(f"taking over run {ready.takeover.run[:8]}{_held_by(ready.takeover)}")
-    if ready.journal is not None:
-        notify(f"continuing run {ready.journal.run[:8]}")
-    expected = await _estimate(world, ready)
-    if confirm and not await _confirmed(confirmation(ready, world.context, expected, apply_options.limits)):
+    try:
+        if ready.examined is not None:
+            print_check_results([result for result in ready.examined.check_results if result not in shown])
+            for note in ready.examined.notes:
+                notify(f"  note  {note}")
+        if ready.takeover is not None:
+            notify(f"taking over run {ready.takeover.run[:8]}{_held_by(ready.takeover)}")
         if ready.journal is not None:
-            await ready.journal.close()
-        raise StoppedError("not confirmed; nothing was changed", resumable=False)
-    return await execute(world, ready, replace(apply_options, estimate=None if ready.ending else expected))
+            notify(f"continuing run {ready.journal.run[:8]}")
+        expected = await _estimate(world, ready)
+        if confirm and not await _confirmed(confirmation(ready, world.context, expected, apply_options.limits)):
+            raise StoppedError("not confirmed; nothing was changed", resumable=False)
+        return await execute(world, ready, replace(apply_options, estimate=None if ready.ending else expected))
+    finally:
+        if ready.journal is not None:
+            await ready.journal.close()  # it locks the state directory; closing it twice is harmless
 
 
 async def _estimate(world: World, ready: ReadyPlan) -> Estimate:
