@@ -49,7 +49,7 @@ read_configuration() {
     await_apiserver
     load_configuration 2>"$errors" || fail "cannot read kubeadm-config on this node: $(cat "$errors")" "$fix_apiserver"
     set_configured_version "$1" || fail "cannot change kubernetesVersion in kubeadm-config, which has unusual YAML syntax" \
-        "write it as plain YAML with 'kubectl -n kube-system edit cm kubeadm-config'; ${abort_first}plan again"
+        "write it as plain YAML with 'kubectl -n kube-system edit cm kubeadm-config'; ${abort_first-}plan again"
 }
 
 # Print systemd's proxy variables if this control plane uses a proxy. kubeadm copies them from its environment into manifests.
