@@ -24,7 +24,7 @@ SYSTEMCTL = """\
 #!/bin/sh
 case "$*" in
     *cloud-init.service*) cat /cloud-init-state ;;
-    *Id,UnitFileState*systemd-resolved.service*) printf 'Id=systemd-resolved.service\\nUnitFileState=disabled\\n' ;;
+    *UnitFileState*systemd-resolved.service*) printf 'Id=systemd-resolved.service\\nUnitFileState=disabled\\n' ;;
     *FragmentPath*kubelet* | *kubelet*FragmentPath*) echo /unit ;;
 esac
 """

@@ -31,7 +31,9 @@ echo $$ >/pids/$1
 exec sleep 60
 """
 LOADED = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include other-containers"
-RUNNING = "cd /pids && for name in *; do grep -qs 'State:.S' /proc/$(cat $name)/status && echo $name; done; true"
+RUNNING = (
+    "cd /pids && for name in *; do grep -qs 'State:.S' /proc/$(cat $name)/status && echo $name; done 2>/dev/null; true"
+)
 
 
 @pytest.mark.parametrize(

@@ -145,6 +145,8 @@ def test_an_api_server_with_an_external_etcd_gets_a_control(cluster):
     cluster.node.must(f"mv {MANIFESTS}/etcd.yaml /")
     done = cluster.trial()
     cluster.node.must(f"mv /etcd.yaml {MANIFESTS}")
+    cluster.restart("etcd")  # the manifest is now newer than its process, which would deny later tests their control
+    cluster.await_ready()
     assert (done.code, bool(lines_with(done.text, "Not tried: ", "/generated"))) == (0, True), done.text
 
 
