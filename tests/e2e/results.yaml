@@ -62,6 +62,10 @@ runs:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
   - {outcome: passed, code: e7294b8cdb6f, commit: 2f4efc392796, finished: '2027-01-04T01:51:55Z', seconds: 2679}
+  disk_budget:
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:14:28Z', seconds: 228, cluster: 72d3f4b3, beside: trial_third_node}
+  first_upgrade:
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:38:51Z', seconds: 222, cluster: 72d3f4b3}
   five_minors:
   - {outcome: passed, code: e7294b8cdb6f, commit: b4037e143a58, finished: '2027-01-03T14:20:57Z', seconds: 1447, cluster: 988db0c5, beside: lost_quorum rollback_partial}
   forecast:
@@ -83,6 +87,8 @@ runs:
   - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
   interrupted:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:03:31Z', seconds: 1210, cluster: 349de49c, beside: health_gate one_restart}
+  ipv6:
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:35:09Z', seconds: 344, cluster: 1b62f4d5}
   ipvs_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 0f044470f2b4, finished: '2027-01-02T20:00:27Z', seconds: 1617, cluster: 2a9bcbe4}
   job:
@@ -129,8 +135,7 @@ runs:
   one_node_script:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
-  - {outcome: failed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:11:03Z', seconds: 1922, cluster: c5177ac6, explanation: 'The test: it puts a variable into a flag on purpose, but did not declare that the trial is then skipped. Its eight tests had passed.', beside: two_step}
-  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:41:06Z', seconds: 1401, cluster: c5177ac6}
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
   packaging:
   - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131, explanation: 'The test: results were committed after it had built the archive, and it expected the new commit in the archive''s version. It now reads the version before the build.'}
   - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:02:53Z', seconds: 138}
@@ -150,6 +155,8 @@ runs:
   - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:56:48Z', seconds: 941, cluster: f3201314, beside: lost_quorum}
   refusals:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:50:09Z', seconds: 273, cluster: 69f0b2b0}
+  regulated:
+  - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3}
   released_plans:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
   renewal:
@@ -194,13 +201,13 @@ runs:
   three_minors:
   - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T02:59:04Z', seconds: 1318, cluster: 049f99ec, beside: one_drain}
   trial:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:27:56Z', seconds: 1273, cluster: f3201314, beside: layouts}
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:04:17Z', seconds: 702, cluster: f3201314, beside: one_restart}
   trial_external_etcd:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:48:07Z', seconds: 295, cluster: e539f62c, beside: layouts containerd_tarball}
   trial_size:
   - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:41:54Z', seconds: 1016, cluster: 72d3f4b3}
   trial_third_node:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 3c1cd4f3b13e, finished: '2027-01-04T02:36:57Z', seconds: 875, cluster: 836dda81}
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:58Z', seconds: 401, cluster: 836dda81, beside: one_restart disk_budget}
   try_pod:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:26:58Z', seconds: 693, cluster: e9ac83b2, beside: lost_plan forecast}
   two_step:
@@ -212,7 +219,7 @@ runs:
   virtual_ip:
   - {outcome: passed, code: e7294b8cdb6f, commit: 719c82bf2d6c, finished: '2027-01-04T05:28:17Z', seconds: 1205, cluster: 956d8055}
   virtual_ip_static_pod:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T05:08:12Z', seconds: 1083, cluster: 956d8055}
+  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:29:25Z', seconds: 898, cluster: 956d8055}
   virtual_machine:
   - {outcome: passed, code: e7294b8cdb6f, commit: 254d83ec7adc, finished: '2027-01-04T06:50:34Z', seconds: 1223, cluster: 1211eb6c}
   waves:
