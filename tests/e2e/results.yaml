@@ -156,7 +156,8 @@ runs:
   refusals:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:50:09Z', seconds: 273, cluster: 69f0b2b0}
   regulated:
-  - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3}
+  - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
+  - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
   released_plans:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
   renewal:
