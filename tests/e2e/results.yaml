@@ -38,7 +38,7 @@ carried:
   repeat: []
 runs:
   air_gap:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:51:45Z', seconds: 2529, cluster: 8989b724, beside: boot_webhook minimum_memory stops}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
   boot_webhook:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:28:49Z', seconds: 1151, cluster: ca1e05eb, beside: air_gap}
   breakages:
@@ -46,10 +46,9 @@ runs:
   broken_network:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:57:32Z', seconds: 635, cluster: '23847864', beside: workers}
   busy:
-  - {outcome: passed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:52:42Z', seconds: 26}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:30:42Z', seconds: 5}
   chaos:
-  - {outcome: failed, code: 65c4a600a403, commit: 9616c559c4c3, finished: '2027-01-02T23:56:42Z', seconds: 240, explanation: 'The product: with seed 106811822, a finished worker was unreachable during a takeover, and kept the fence of the run. The cleanup now probes such workers again.'}
-  - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:20:39Z', seconds: 126}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:31:25Z', seconds: 43}
   cilium:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:07:23Z', seconds: 1172, cluster: 1d30bab1}
   connection_hold:
@@ -57,7 +56,7 @@ runs:
   containerd:
   - {outcome: passed, code: e7294b8cdb6f, commit: cf66e45a835f, finished: '2027-01-04T06:30:11Z', seconds: 630, cluster: 3ce8b207}
   containerd_recovery:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:15:23Z', seconds: 505, cluster: ac225ad0, beside: last_lines lost_plan}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:25:56Z', seconds: 295, cluster: ac225ad0, beside: try_pod power_cut}
   containerd_tarball:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
@@ -71,11 +70,11 @@ runs:
   forecast:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
   fuzz:
-  - {outcome: passed, code: 5ec3e7d24c5f, commit: 96b653a61dd1, finished: '2027-01-03T12:24:47Z', seconds: 68}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:51Z', seconds: 14}
   gate-mutation:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:35:37Z', seconds: 52}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:31Z', seconds: 30}
   hardened:
-  - {outcome: passed, code: e7294b8cdb6f, commit: be0f60a081d9, finished: '2027-01-04T03:40:49Z', seconds: 1296, cluster: 349de49c}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
   health_gate:
   - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:02:41Z', seconds: 1222, cluster: 1c8dd30d, beside: released_plans interrupted}
   hops_compiled:
@@ -104,9 +103,9 @@ runs:
   last_lines:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:13:33Z', seconds: 427, cluster: e9ac83b2, beside: minimum_memory containerd_recovery}
   layouts:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:46:12Z', seconds: 2371, cluster: 18c4c2f6, beside: trial repair_single trial_external_etcd, skipped: 1 (kube-dns exists)}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:31:41Z', seconds: 185}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:15Z', seconds: 50}
   lost_plan:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
   lost_quorum:
@@ -125,11 +124,13 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: 14ed68daed09, finished: '2027-01-04T12:47:01Z', seconds: 775, explanation: 'The tests: a stand-in used cp --parents, which fails in uutils 0.12 and which the product does not use. Another test followed an absolute symbolic link out of the watchdog''s root.', skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   - {outcome: passed, code: e7294b8cdb6f, commit: 2c4cf533941d, finished: '2027-01-04T13:01:39Z', seconds: 800, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:55Z', seconds: 562, cluster: 86d06965, beside: workers last_lines}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:56:01Z', seconds: 262, cluster: 86d06965, beside: air_gap}
   moved_socket:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:35:17Z', seconds: 358, cluster: 3343c87c, beside: hops_compiled}
   mutation:
   - {outcome: passed, code: e7294b8cdb6f, commit: b46fb0712a15, finished: '2027-01-03T17:23:07Z', seconds: 1740}
+  no_drain:
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
   - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:05:20Z', seconds: 1695, cluster: 20a6b22b, beside: three_minors}
   one_node_script:
@@ -142,17 +143,17 @@ runs:
   plain_binaries:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T10:29:00Z', seconds: 1075, cluster: f3201314, beside: two_step repair}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:32:07Z', seconds: 572, cluster: f3201314, beside: containerd_recovery two_step}
   preflight:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:45:37Z', seconds: 264, cluster: 69f0b2b0}
   prepare:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:09:04Z', seconds: 372, cluster: c5177ac6}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:18:26Z', seconds: 352, cluster: c5177ac6, beside: layouts try_pod}
   production_guide:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:57:50Z', seconds: 581, cluster: abf89458, beside: containerd_tarball}
   races:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:43Z', seconds: 33}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:25Z', seconds: 11}
   rare_actions:
-  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T13:56:48Z', seconds: 941, cluster: f3201314, beside: lost_quorum}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:42:09Z', seconds: 603, cluster: f3201314, beside: two_step}
   refusals:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:50:09Z', seconds: 273, cluster: 69f0b2b0}
   regulated:
@@ -177,7 +178,7 @@ runs:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 43b352c197eb, finished: '2027-01-03T08:15:52Z', seconds: 671, cluster: f9316da9, explanation: 'The test''s network, by inference: one request of the probe on cp1 failed at once with a TLS error, during a trial. kube-proxy picks a random source port, and with 6443 the lab''s NAT router connected the client to itself. Forcing that port gives the same error without the plugin; the failed request''s port was not logged. The router now replaces it.'}
   - {outcome: passed, code: bdac1e2ee2d0, commit: bdbdb070f983, finished: '2027-01-03T08:27:27Z', seconds: 614, cluster: f9316da9}
   rollback:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:23:09Z', seconds: 1604, cluster: 349de49c, beside: slow_nodes single_control_plane}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:51:39Z', seconds: 1087, cluster: 349de49c, beside: no_drain air_gap}
   rollback_partial:
   - {outcome: passed, code: e7294b8cdb6f, commit: 4c6842b220c8, finished: '2027-01-03T14:49:30Z', seconds: 2236, cluster: 836dda81, beside: five_minors hops_oldest}
   rollback_single:
@@ -196,7 +197,7 @@ runs:
   stock_machine:
   - {outcome: passed, code: e7294b8cdb6f, commit: e4a22e559401, finished: '2027-01-04T06:19:41Z', seconds: 3084, cluster: 8320eb47}
   stopped-lives:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:32:30Z', seconds: 45}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:38Z', seconds: 14}
   stops:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:58:45Z', seconds: 1336, cluster: 72d3f4b3, beside: air_gap breakages}
   three_minors:
@@ -204,13 +205,13 @@ runs:
   trial:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:04:17Z', seconds: 702, cluster: f3201314, beside: one_restart}
   trial_external_etcd:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:48:07Z', seconds: 295, cluster: e539f62c, beside: layouts containerd_tarball}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:21:01Z', seconds: 155, cluster: e539f62c, beside: try_pod}
   trial_size:
   - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:41:54Z', seconds: 1016, cluster: 72d3f4b3}
   trial_third_node:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:58Z', seconds: 401, cluster: 836dda81, beside: one_restart disk_budget}
   try_pod:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:26:58Z', seconds: 693, cluster: e9ac83b2, beside: lost_plan forecast}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:22:34Z', seconds: 404, cluster: e9ac83b2, beside: prepare trial_external_etcd containerd_recovery}
   two_step:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:26:38Z', seconds: 2858, cluster: 836dda81, beside: one_restart power_cut}
   typical:
@@ -224,7 +225,7 @@ runs:
   virtual_machine:
   - {outcome: passed, code: e7294b8cdb6f, commit: 254d83ec7adc, finished: '2027-01-04T06:50:34Z', seconds: 1223, cluster: 1211eb6c}
   waves:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:21Z', seconds: 38}
+  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:02Z', seconds: 11}
   workers:
   - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:26Z', seconds: 1170, cluster: abf89458, beside: broken_network minimum_memory}
   workloads:
