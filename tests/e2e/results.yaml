@@ -60,7 +60,7 @@ runs:
   containerd_tarball:
   - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
   crash-matrix:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 2f4efc392796, finished: '2027-01-04T01:51:55Z', seconds: 2679}
+  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:16:50Z', seconds: 955}
   disk_budget:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:14:28Z', seconds: 228, cluster: 72d3f4b3, beside: trial_third_node}
   first_upgrade:
@@ -93,7 +93,7 @@ runs:
   job:
   - {outcome: passed, code: e7294b8cdb6f, commit: 8c54d022bd75, finished: '2027-01-04T10:41:09Z', seconds: 309, cluster: c5177ac6}
   journal:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:39:59Z', seconds: 227}
+  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:19:29Z', seconds: 158}
   jump-host:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
   kept_settings:
@@ -167,7 +167,7 @@ runs:
   - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
   - {outcome: passed, code: 5ec3e7d24c5f, commit: 34d4b769c67a, finished: '2027-01-03T12:18:03Z', seconds: 2514, cluster: 349de49c}
   repair-matrix:
-  - {outcome: passed, code: 5ec3e7d24c5f, commit: 96b653a61dd1, finished: '2027-01-03T12:23:39Z', seconds: 330}
+  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:21:08Z', seconds: 100}
   repair_large:
   - {outcome: passed, code: e7294b8cdb6f, commit: 4bcaf2d3f52e, finished: '2027-01-04T03:51:03Z', seconds: 613, cluster: 8d6fb3b9}
   repair_single:
