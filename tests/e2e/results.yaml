@@ -140,6 +140,8 @@ runs:
   packaging:
   - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131, explanation: 'The test: results were committed after it had built the archive, and it expected the new commit in the archive''s version. It now reads the version before the build.'}
   - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:02:53Z', seconds: 138}
+  pinned_database:
+  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
   plain_binaries:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
   power_cut:
@@ -192,8 +194,7 @@ runs:
   slow_nodes:
   - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:20:30Z', seconds: 1446, cluster: 5954c54d, beside: rollback}
   stalled_disk:
-  - {outcome: failed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:24:58Z', seconds: 259, cluster: 77a7142a, explanation: 'The product: a trial ended after 10.5 s, and its retry after 7.1 s. The watchdog had waited exactly 4 s longer, as it does if a single CPU measurement rates the node as slow. It now uses the lowest of several.'}
-  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:46:57Z', seconds: 267, cluster: 77a7142a}
+  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:28:51Z', seconds: 155, cluster: 77a7142a}
   stock_machine:
   - {outcome: passed, code: e7294b8cdb6f, commit: e4a22e559401, finished: '2027-01-04T06:19:41Z', seconds: 3084, cluster: 8320eb47}
   stopped-lives:
@@ -207,7 +208,7 @@ runs:
   trial_external_etcd:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:21:01Z', seconds: 155, cluster: e539f62c, beside: try_pod}
   trial_size:
-  - {outcome: passed, code: bbe707c55db0, commit: 857d0f8780e4, finished: '2027-01-03T01:41:54Z', seconds: 1016, cluster: 72d3f4b3}
+  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:40:04Z', seconds: 673, cluster: 72d3f4b3}
   trial_third_node:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:58Z', seconds: 401, cluster: 836dda81, beside: one_restart disk_budget}
   try_pod:
@@ -219,7 +220,7 @@ runs:
   upgrade:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:05:33Z', seconds: 2428, cluster: 6b83e617}
   virtual_ip:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 719c82bf2d6c, finished: '2027-01-04T05:28:17Z', seconds: 1205, cluster: 956d8055}
+  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:51:43Z', seconds: 699, cluster: 956d8055}
   virtual_ip_static_pod:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:29:25Z', seconds: 898, cluster: 956d8055}
   virtual_machine:
