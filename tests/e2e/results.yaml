@@ -54,7 +54,7 @@ runs:
   connection_hold:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 248b01819158, finished: '2027-01-03T08:04:42Z', seconds: 1465, cluster: b82c4e5a}
   containerd:
-  - {outcome: passed, code: e7294b8cdb6f, commit: cf66e45a835f, finished: '2027-01-04T06:30:11Z', seconds: 630, cluster: 3ce8b207}
+  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:59:13Z', seconds: 451, cluster: 3ce8b207}
   containerd_recovery:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:25:56Z', seconds: 295, cluster: ac225ad0, beside: try_pod power_cut}
   containerd_tarball:
@@ -132,7 +132,7 @@ runs:
   no_drain:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
-  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:05:20Z', seconds: 1695, cluster: 20a6b22b, beside: three_minors}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:35Z', seconds: 654, cluster: 20a6b22b, beside: stops}
   one_node_script:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
   one_restart:
@@ -184,7 +184,7 @@ runs:
   rollback_partial:
   - {outcome: passed, code: e7294b8cdb6f, commit: 4c6842b220c8, finished: '2027-01-03T14:49:30Z', seconds: 2236, cluster: 836dda81, beside: five_minors hops_oldest}
   rollback_single:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:00:25Z', seconds: 1882, cluster: 272dabef, beside: repair}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:14:05Z', seconds: 892, cluster: 272dabef, beside: two_step}
   rpm:
   - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
   shell-mutation:
@@ -200,7 +200,7 @@ runs:
   stopped-lives:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:38Z', seconds: 14}
   stops:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:58:45Z', seconds: 1336, cluster: 72d3f4b3, beside: air_gap breakages}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:53Z', seconds: 1127, cluster: 72d3f4b3, beside: two_step one_drain repair}
   three_minors:
   - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T02:59:04Z', seconds: 1318, cluster: 049f99ec, beside: one_drain}
   trial:
@@ -214,7 +214,7 @@ runs:
   try_pod:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:22:34Z', seconds: 404, cluster: e9ac83b2, beside: prepare trial_external_etcd containerd_recovery}
   two_step:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 248754dfad70, finished: '2027-01-03T10:26:38Z', seconds: 2858, cluster: 836dda81, beside: one_restart power_cut}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:21:41Z', seconds: 1348, cluster: 836dda81, beside: rollback_single stops}
   typical:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:40:17Z', seconds: 2083, cluster: 68142df9}
   upgrade:
