@@ -76,7 +76,7 @@ runs:
   hardened:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
   health_gate:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:02:41Z', seconds: 1222, cluster: 1c8dd30d, beside: released_plans interrupted}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:51:37Z', seconds: 1124, cluster: 1c8dd30d, beside: repair}
   hops_compiled:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
   hops_newest:
@@ -162,12 +162,11 @@ runs:
   - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
   - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
   released_plans:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:43:21Z', seconds: 1213, cluster: 349de49c, beside: single_control_plane health_gate}
+  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:13:20Z', seconds: 990, cluster: 349de49c, beside: single_control_plane workers}
   renewal:
   - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T07:09:13Z', seconds: 620, cluster: e7d503f9}
   repair:
-  - {outcome: failed, code: bdac1e2ee2d0, commit: 4791274df6f3, finished: '2027-01-03T11:34:21Z', seconds: 4063, cluster: 349de49c, explanation: 'The product: redaction replaced a part of the suggested command for joining a new control plane node with ***, so the join failed. The run was then interrupted.', beside: power_cut rollback_single kept_settings workloads rare_actions}
-  - {outcome: passed, code: 5ec3e7d24c5f, commit: 34d4b769c67a, finished: '2027-01-03T12:18:03Z', seconds: 2514, cluster: 349de49c}
+  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:56:50Z', seconds: 1455, cluster: 349de49c, beside: stops health_gate single_control_plane}
   repair-matrix:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:21:08Z', seconds: 100}
   repair_large:
@@ -190,7 +189,7 @@ runs:
   shell-mutation:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:51:14Z', seconds: 671}
   single_control_plane:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 2e03c7822928, finished: '2027-01-03T04:42:19Z', seconds: 1308, cluster: c5177ac6, beside: rollback released_plans}
+  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:10:33Z', seconds: 1135, cluster: c5177ac6, beside: repair released_plans}
   slow_nodes:
   - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:20:30Z', seconds: 1446, cluster: 5954c54d, beside: rollback}
   stalled_disk:
