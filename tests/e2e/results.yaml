@@ -85,7 +85,7 @@ runs:
   hops_oldest:
   - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
   interrupted:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: f11d2a867e0e, finished: '2027-01-03T05:03:31Z', seconds: 1210, cluster: 349de49c, beside: health_gate one_restart}
+  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:32:04Z', seconds: 1124, cluster: 349de49c, beside: workers kept_settings}
   ipv6:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:35:09Z', seconds: 344, cluster: 1b62f4d5}
   ipvs_guide:
@@ -97,7 +97,7 @@ runs:
   jump-host:
   - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
   kept_settings:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: f6c7ddcac15e, finished: '2027-01-03T11:18:05Z', seconds: 1058, cluster: 1a4c1b2a, beside: repair}
+  - {outcome: passed, code: f99e14226222, commit: 9907ec43495d, finished: '2027-01-05T05:33:23Z', seconds: 593, cluster: 1a4c1b2a, beside: interrupted boot_webhook}
   lab:
   - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T06:58:53Z', seconds: 499, cluster: 2b0c557c}
   last_lines:
@@ -227,7 +227,7 @@ runs:
   waves:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:02Z', seconds: 11}
   workers:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T02:06:26Z', seconds: 1170, cluster: abf89458, beside: broken_network minimum_memory}
+  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:23:30Z', seconds: 776, cluster: abf89458, beside: released_plans interrupted}
   workloads:
   - {outcome: passed, code: bdac1e2ee2d0, commit: ab436f695455, finished: '2027-01-03T11:30:53Z', seconds: 765, cluster: e9ac83b2, beside: repair}
   world:
