@@ -128,7 +128,7 @@ runs:
   moved_socket:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:35:17Z', seconds: 358, cluster: 3343c87c, beside: hops_compiled}
   mutation:
-  - {outcome: passed, code: e7294b8cdb6f, commit: b46fb0712a15, finished: '2027-01-03T17:23:07Z', seconds: 1740}
+  - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:31:36Z', seconds: 629}
   no_drain:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
@@ -187,7 +187,7 @@ runs:
   rpm:
   - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
   shell-mutation:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 99c499ebadcd, finished: '2027-01-03T03:51:14Z', seconds: 671}
+  - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:41:33Z', seconds: 597}
   single_control_plane:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:10:33Z', seconds: 1135, cluster: c5177ac6, beside: repair released_plans}
   slow_nodes:
