@@ -217,7 +217,7 @@ runs:
   typical:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:40:17Z', seconds: 2083, cluster: 68142df9}
   upgrade:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:05:33Z', seconds: 2428, cluster: 6b83e617}
+  - {outcome: passed, code: f99e14226222, commit: f8c23414fd04, finished: '2027-01-05T06:59:01Z', seconds: 812, cluster: 6b83e617}
   virtual_ip:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:51:43Z', seconds: 699, cluster: 956d8055}
   virtual_ip_static_pod:
