@@ -52,7 +52,7 @@ runs:
   cilium:
   - {outcome: passed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:07:23Z', seconds: 1172, cluster: 1d30bab1}
   connection_hold:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 248b01819158, finished: '2027-01-03T08:04:42Z', seconds: 1465, cluster: b82c4e5a}
+  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:25:55Z', seconds: 1023, cluster: b82c4e5a}
   containerd:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:59:13Z', seconds: 451, cluster: 3ce8b207}
   containerd_recovery:
@@ -89,7 +89,7 @@ runs:
   ipv6:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:35:09Z', seconds: 344, cluster: 1b62f4d5}
   ipvs_guide:
-  - {outcome: passed, code: 65c4a600a403, commit: 0f044470f2b4, finished: '2027-01-02T20:00:27Z', seconds: 1617, cluster: 2a9bcbe4}
+  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:07:30Z', seconds: 845, cluster: 2a9bcbe4}
   job:
   - {outcome: passed, code: e7294b8cdb6f, commit: 8c54d022bd75, finished: '2027-01-04T10:41:09Z', seconds: 309, cluster: c5177ac6}
   journal:
@@ -176,8 +176,7 @@ runs:
   reviewed_upgrade:
   - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:19:12Z', seconds: 833, cluster: 58a69071}
   rhel:
-  - {outcome: failed, code: bdac1e2ee2d0, commit: 43b352c197eb, finished: '2027-01-03T08:15:52Z', seconds: 671, cluster: f9316da9, explanation: 'The test''s network, by inference: one request of the probe on cp1 failed at once with a TLS error, during a trial. kube-proxy picks a random source port, and with 6443 the lab''s NAT router connected the client to itself. Forcing that port gives the same error without the plugin; the failed request''s port was not logged. The router now replaces it.'}
-  - {outcome: passed, code: bdac1e2ee2d0, commit: bdbdb070f983, finished: '2027-01-03T08:27:27Z', seconds: 614, cluster: f9316da9}
+  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:53:25Z', seconds: 408, cluster: f9316da9}
   rollback:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:51:39Z', seconds: 1087, cluster: 349de49c, beside: no_drain air_gap}
   rollback_partial:
@@ -215,7 +214,7 @@ runs:
   two_step:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:21:41Z', seconds: 1348, cluster: 836dda81, beside: rollback_single stops}
   typical:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 919e83411a10, finished: '2027-01-03T07:40:17Z', seconds: 2083, cluster: 68142df9}
+  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:46:38Z', seconds: 1243, cluster: 68142df9}
   upgrade:
   - {outcome: passed, code: f99e14226222, commit: f8c23414fd04, finished: '2027-01-05T06:59:01Z', seconds: 812, cluster: 6b83e617}
   virtual_ip:
