@@ -40,7 +40,7 @@ runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
   boot_webhook:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T00:28:49Z', seconds: 1151, cluster: ca1e05eb, beside: air_gap}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
   breakages:
   - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:10:02Z', seconds: 1098, cluster: b82c4e5a, beside: stops}
   broken_network:
@@ -147,7 +147,7 @@ runs:
   power_cut:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:32:07Z', seconds: 572, cluster: f3201314, beside: containerd_recovery two_step}
   preflight:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:45:37Z', seconds: 264, cluster: 69f0b2b0}
+  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:15:26Z', seconds: 476, cluster: 69f0b2b0}
   prepare:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:18:26Z', seconds: 352, cluster: c5177ac6, beside: layouts try_pod}
   production_guide:
@@ -157,7 +157,7 @@ runs:
   rare_actions:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:42:09Z', seconds: 603, cluster: f3201314, beside: two_step}
   refusals:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 3bb515544cae, finished: '2027-01-04T04:50:09Z', seconds: 273, cluster: 69f0b2b0}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:18:29Z', seconds: 183, cluster: 69f0b2b0}
   regulated:
   - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
   - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
@@ -190,7 +190,7 @@ runs:
   single_control_plane:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:10:33Z', seconds: 1135, cluster: c5177ac6, beside: repair released_plans}
   slow_nodes:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: cd73245deac2, finished: '2027-01-03T04:20:30Z', seconds: 1446, cluster: 5954c54d, beside: rollback}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:47:21Z', seconds: 1573, cluster: 5954c54d, beside: boot_webhook rollback_partial}
   stalled_disk:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:28:51Z', seconds: 155, cluster: 77a7142a}
   stock_machine:
@@ -230,4 +230,4 @@ runs:
   workloads:
   - {outcome: passed, code: bdac1e2ee2d0, commit: ab436f695455, finished: '2027-01-03T11:30:53Z', seconds: 765, cluster: e9ac83b2, beside: repair}
   world:
-  - {outcome: passed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:48:17Z', seconds: 494, cluster: 69f0b2b0}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:21:08Z', seconds: 159, cluster: 69f0b2b0}
