@@ -58,7 +58,7 @@ runs:
   containerd_recovery:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:25:56Z', seconds: 295, cluster: ac225ad0, beside: try_pod power_cut}
   containerd_tarball:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T21:02:28Z', seconds: 975, cluster: d5314409, beside: trial_external_etcd production_guide rpm}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:56:38Z', seconds: 557, cluster: d5314409, beside: rollback_partial lost_quorum}
   crash-matrix:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:16:50Z', seconds: 955}
   disk_budget:
@@ -172,7 +172,7 @@ runs:
   repair_large:
   - {outcome: passed, code: e7294b8cdb6f, commit: 4bcaf2d3f52e, finished: '2027-01-04T03:51:03Z', seconds: 613, cluster: 8d6fb3b9}
   repair_single:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:43:09Z', seconds: 911, cluster: 72d3f4b3, beside: layouts}
+  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:07:40Z', seconds: 662, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
   - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:19:12Z', seconds: 833, cluster: 58a69071}
   rhel:
@@ -180,7 +180,7 @@ runs:
   rollback:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:51:39Z', seconds: 1087, cluster: 349de49c, beside: no_drain air_gap}
   rollback_partial:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 4c6842b220c8, finished: '2027-01-03T14:49:30Z', seconds: 2236, cluster: 836dda81, beside: five_minors hops_oldest}
+  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:53:03Z', seconds: 923, cluster: 836dda81, beside: slow_nodes containerd_tarball}
   rollback_single:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:14:05Z', seconds: 892, cluster: 272dabef, beside: two_step}
   rpm:
