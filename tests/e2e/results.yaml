@@ -42,9 +42,9 @@ runs:
   boot_webhook:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
   breakages:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:10:02Z', seconds: 1098, cluster: b82c4e5a, beside: stops}
+  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:25:43Z', seconds: 1083, cluster: b82c4e5a, beside: lost_quorum reviewed_upgrade}
   broken_network:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: b18a72013e64, finished: '2027-01-03T01:57:32Z', seconds: 635, cluster: '23847864', beside: workers}
+  - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:34:18Z', seconds: 515, cluster: '23847864', beside: reviewed_upgrade}
   busy:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:30:42Z', seconds: 5}
   chaos:
@@ -109,7 +109,7 @@ runs:
   lost_plan:
   - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
   lost_quorum:
-  - {outcome: passed, code: e7294b8cdb6f, commit: c6f8a9edd115, finished: '2027-01-03T14:12:13Z', seconds: 1867, cluster: 836dda81, beside: rare_actions five_minors}
+  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:20:52Z', seconds: 1668, cluster: 836dda81, beside: containerd_tarball repair_single breakages}
   machine-deployments:
   - {outcome: passed, code: e7294b8cdb6f, commit: 1c5a523bac1a, finished: '2027-01-04T10:00:19Z', seconds: 591}
   matrix-bash-gawk:
@@ -174,7 +174,7 @@ runs:
   repair_single:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:07:40Z', seconds: 662, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
-  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T03:19:12Z', seconds: 833, cluster: 58a69071}
+  - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:29:43Z', seconds: 531, cluster: 58a69071, beside: breakages broken_network}
   rhel:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:53:25Z', seconds: 408, cluster: f9316da9}
   rollback:
