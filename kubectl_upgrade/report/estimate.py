@@ -122,14 +122,21 @@ def _parts(
     restarts_etcd = control_plane and "etcd" in step.RESTARTS and not restarted
     if restarts_etcd or isinstance(step, BackupEtcd | TryControlPlane | ForecastDrains):
         yield f"{pace.etcd_bytes // _MIB} MiB in etcd", _SECONDS_PER_GIB * pace.etcd_bytes / _GIB
+    yield "the response time of the nodes", seconds * _share_added_by_cpu(step, pace)
+
+
+def _share_added_by_cpu(step: Step, pace: Pace) -> float:
+    """The share of its typical duration that a step takes longer on these nodes. It is negative on fast ones."""
     delay = pace.answer_seconds / _FAST_ANSWER_SECONDS
+    share = 0.0
     if delay and (step.WORK in {"kubeadm", "housekeeping"} or isinstance(step, _LOCAL_STEPS)):
         # the deduction shrinks to nothing for nodes that need twice as long
-        yield "fast responses of the nodes", -seconds / 2 * min(max(2 - delay, 0), 1)
+        share -= min(max(2 - delay, 0), 1) / 2
     if not isinstance(step, Hook):
         # about half of a step is waiting, which a slow CPU does not prolong
         slowness = min((1 + delay) / 2, _MOST_SLOWNESS)
-        yield "slow responses of the nodes", seconds * max(slowness - 1, 0)
+        share += max(slowness - 1, 0)
+    return share
 
 
 def _listed(words: Sequence[str]) -> str:

@@ -105,6 +105,11 @@ async def test_fast_nodes_shorten_neither_downloads_nor_drains_and_slow_nodes_no
     assert not shorter(10)
 
 
+async def test_nodes_that_are_neither_fast_nor_slow_are_not_called_both():
+    line = estimate(await _plan(), Pace(answer_seconds=7)).line
+    golden.check(line, "response time")
+
+
 async def test_kubeadm_is_quick_only_after_the_components_were_replaced():
     after, alone = [estimate(await _plan(one_restart=one)).control_planes["kubeadm-apply"] for one in (True, False)]
     assert alone > 5 * after
