@@ -36,6 +36,11 @@ carried:
   commit: ad44913d44e4
   because: Redaction now exempts only the exact command that a repair suggests, whose message is printed as before. One comment moved.
   repeat: []
+- old: f99e14226222
+  new: 23ee16897a40
+  commit: f615ebca4a1d
+  because: Only the words that name a basis of the estimated duration changed.
+  repeat: []
 runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
