@@ -100,7 +100,7 @@ runs:
   journal:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:19:29Z', seconds: 158}
   jump-host:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:35:52Z', seconds: 31}
+  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:36:32Z', seconds: 19}
   kept_settings:
   - {outcome: passed, code: f99e14226222, commit: 9907ec43495d, finished: '2027-01-05T05:33:23Z', seconds: 593, cluster: 1a4c1b2a, beside: interrupted boot_webhook}
   lab:
@@ -124,7 +124,7 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   - {outcome: passed, code: e7294b8cdb6f, commit: b125ec76507d, finished: '2027-01-04T12:06:53Z', seconds: 639, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
-  - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:53:09Z', seconds: 110}
+  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
   matrix-uutils:
   - {outcome: failed, code: e7294b8cdb6f, commit: 14ed68daed09, finished: '2027-01-04T12:47:01Z', seconds: 775, explanation: 'The tests: a stand-in used cp --parents, which fails in uutils 0.12 and which the product does not use. Another test followed an absolute symbolic link out of the watchdog''s root.', skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   - {outcome: passed, code: e7294b8cdb6f, commit: 2c4cf533941d, finished: '2027-01-04T13:01:39Z', seconds: 800, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
@@ -143,8 +143,7 @@ runs:
   one_restart:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
   packaging:
-  - {outcome: failed, code: e7294b8cdb6f, commit: abf85ec10197, finished: '2027-01-04T09:50:28Z', seconds: 131, explanation: 'The test: results were committed after it had built the archive, and it expected the new commit in the archive''s version. It now reads the version before the build.'}
-  - {outcome: passed, code: e7294b8cdb6f, commit: 2342348113ee, finished: '2027-01-04T10:02:53Z', seconds: 138}
+  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:39:33Z', seconds: 182}
   pinned_database:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
   plain_binaries:
