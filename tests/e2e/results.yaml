@@ -73,7 +73,7 @@ runs:
   five_minors:
   - {outcome: passed, code: e7294b8cdb6f, commit: b4037e143a58, finished: '2027-01-03T14:20:57Z', seconds: 1447, cluster: 988db0c5, beside: lost_quorum rollback_partial}
   forecast:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:05Z', seconds: 712, cluster: abf89458, beside: try_pod plain_binaries}
+  - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:12:06Z', seconds: 948, cluster: abf89458, beside: renewal}
   fuzz:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:51Z', seconds: 14}
   gate-mutation:
@@ -168,7 +168,7 @@ runs:
   released_plans:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:13:20Z', seconds: 990, cluster: 349de49c, beside: single_control_plane workers}
   renewal:
-  - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T07:09:13Z', seconds: 620, cluster: e7d503f9}
+  - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
   repair:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:56:50Z', seconds: 1455, cluster: 349de49c, beside: stops health_gate single_control_plane}
   repair-matrix:
@@ -232,6 +232,6 @@ runs:
   workers:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:23:30Z', seconds: 776, cluster: abf89458, beside: released_plans interrupted}
   workloads:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: ab436f695455, finished: '2027-01-03T11:30:53Z', seconds: 765, cluster: e9ac83b2, beside: repair}
+  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:22:53Z', seconds: 645, cluster: e9ac83b2, beside: renewal repair_large}
   world:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:21:08Z', seconds: 159, cluster: 69f0b2b0}
