@@ -96,7 +96,7 @@ runs:
   ipvs_guide:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:07:30Z', seconds: 845, cluster: 2a9bcbe4}
   job:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 8c54d022bd75, finished: '2027-01-04T10:41:09Z', seconds: 309, cluster: c5177ac6}
+  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:41:13Z', seconds: 569, cluster: c5177ac6, beside: rpm}
   journal:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:19:29Z', seconds: 158}
   jump-host:
@@ -147,7 +147,7 @@ runs:
   pinned_database:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
   plain_binaries:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: e8c4a9821ec2, finished: '2027-01-03T02:34:10Z', seconds: 430, cluster: 861557c1, beside: forecast}
+  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:08Z', seconds: 493, cluster: 861557c1, beside: repair_large}
   power_cut:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:32:07Z', seconds: 572, cluster: f3201314, beside: containerd_recovery two_step}
   preflight:
@@ -174,7 +174,7 @@ runs:
   repair-matrix:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:21:08Z', seconds: 100}
   repair_large:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 4bcaf2d3f52e, finished: '2027-01-04T03:51:03Z', seconds: 613, cluster: 8d6fb3b9}
+  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:44Z', seconds: 593, cluster: 8d6fb3b9, beside: workloads plain_binaries rpm}
   repair_single:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:07:40Z', seconds: 662, cluster: 72d3f4b3, beside: lost_quorum}
   reviewed_upgrade:
@@ -188,7 +188,7 @@ runs:
   rollback_single:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:14:05Z', seconds: 892, cluster: 272dabef, beside: two_step}
   rpm:
-  - {outcome: passed, code: 65c4a600a403, commit: 026723fa798b, finished: '2027-01-02T21:12:08Z', seconds: 857, cluster: e7ee4191, beside: containerd_tarball}
+  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:42:05Z', seconds: 655, cluster: e7ee4191, beside: repair_large job one_node_script}
   shell-mutation:
   - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:41:33Z', seconds: 597}
   single_control_plane:
