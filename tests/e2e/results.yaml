@@ -106,13 +106,13 @@ runs:
   lab:
   - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T06:58:53Z', seconds: 499, cluster: 2b0c557c}
   last_lines:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:13:33Z', seconds: 427, cluster: e9ac83b2, beside: minimum_memory containerd_recovery}
+  - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:59:20Z', seconds: 441, cluster: e9ac83b2, beside: lost_plan}
   layouts:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:15Z', seconds: 50}
   lost_plan:
-  - {outcome: passed, code: bdac1e2ee2d0, commit: 4cb3841ba3b6, finished: '2027-01-03T02:22:13Z', seconds: 519, cluster: e9ac83b2, beside: containerd_recovery try_pod}
+  - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:58:18Z', seconds: 499, cluster: e9ac83b2, beside: one_node_script last_lines}
   lost_quorum:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:20:52Z', seconds: 1668, cluster: 836dda81, beside: containerd_tarball repair_single breakages}
   machine-deployments:
@@ -139,7 +139,7 @@ runs:
   one_drain:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:35Z', seconds: 654, cluster: 20a6b22b, beside: stops}
   one_node_script:
-  - {outcome: passed, code: bbe707c55db0, commit: a41e1437bd4f, finished: '2027-01-03T01:18:32Z', seconds: 510, cluster: 4cbd39a6}
+  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:51:59Z', seconds: 645, cluster: 4cbd39a6, beside: rpm production_guide lost_plan}
   one_restart:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
   packaging:
@@ -155,7 +155,7 @@ runs:
   prepare:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:18:26Z', seconds: 352, cluster: c5177ac6, beside: layouts try_pod}
   production_guide:
-  - {outcome: passed, code: 65c4a600a403, commit: 1fb2a01c9b03, finished: '2027-01-02T20:57:50Z', seconds: 581, cluster: abf89458, beside: containerd_tarball}
+  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:49:57Z', seconds: 471, cluster: abf89458, beside: one_node_script}
   races:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:25Z', seconds: 11}
   rare_actions:
