@@ -198,7 +198,7 @@ runs:
   stalled_disk:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:28:51Z', seconds: 155, cluster: 77a7142a}
   stock_machine:
-  - {outcome: passed, code: e7294b8cdb6f, commit: e4a22e559401, finished: '2027-01-04T06:19:41Z', seconds: 3084, cluster: 8320eb47}
+  - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:21:33Z', seconds: 1918, cluster: 8320eb47}
   stopped-lives:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:38Z', seconds: 14}
   stops:
