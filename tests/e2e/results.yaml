@@ -55,7 +55,7 @@ runs:
   chaos:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:31:25Z', seconds: 43}
   cilium:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:07:23Z', seconds: 1172, cluster: 1d30bab1}
+  - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T15:57:59Z', seconds: 1283, cluster: 1d30bab1}
   connection_hold:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:25:55Z', seconds: 1023, cluster: b82c4e5a}
   containerd:
@@ -226,7 +226,7 @@ runs:
   virtual_ip_static_pod:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:29:25Z', seconds: 898, cluster: 956d8055}
   virtual_machine:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 254d83ec7adc, finished: '2027-01-04T06:50:34Z', seconds: 1223, cluster: 1211eb6c}
+  - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:36:37Z', seconds: 904, cluster: 1211eb6c}
   waves:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:02Z', seconds: 11}
   workers:
