@@ -104,7 +104,7 @@ runs:
   kept_settings:
   - {outcome: passed, code: f99e14226222, commit: 9907ec43495d, finished: '2027-01-05T05:33:23Z', seconds: 593, cluster: 1a4c1b2a, beside: interrupted boot_webhook}
   lab:
-  - {outcome: passed, code: e7294b8cdb6f, commit: f1caca5ba174, finished: '2027-01-04T06:58:53Z', seconds: 499, cluster: 2b0c557c}
+  - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T16:12:57Z', seconds: 898, cluster: 2b0c557c}
   last_lines:
   - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:59:20Z', seconds: 441, cluster: e9ac83b2, beside: lost_plan}
   layouts:
@@ -116,7 +116,7 @@ runs:
   lost_quorum:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:20:52Z', seconds: 1668, cluster: 836dda81, beside: containerd_tarball repair_single breakages}
   machine-deployments:
-  - {outcome: passed, code: e7294b8cdb6f, commit: 1c5a523bac1a, finished: '2027-01-04T10:00:19Z', seconds: 591}
+  - {outcome: passed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:23:57Z', seconds: 660}
   matrix-bash-gawk:
   - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919, explanation: 'The test: the files of all earlier tests had filled its tmpfs, so the scripts correctly refused to download. They are now deleted after each test.'}
   - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:51:20Z', seconds: 912}
