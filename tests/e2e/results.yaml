@@ -123,6 +123,7 @@ runs:
   matrix-debian-13:
   - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   - {outcome: passed, code: e7294b8cdb6f, commit: b125ec76507d, finished: '2027-01-04T12:06:53Z', seconds: 639, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
+  - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
   matrix-dnf5:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
   matrix-uutils:
