@@ -71,7 +71,7 @@ runs:
   first_upgrade:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:38:51Z', seconds: 222, cluster: 72d3f4b3}
   five_minors:
-  - {outcome: passed, code: e7294b8cdb6f, commit: b4037e143a58, finished: '2027-01-03T14:20:57Z', seconds: 1447, cluster: 988db0c5, beside: lost_quorum rollback_partial}
+  - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:08:58Z', seconds: 1212, cluster: 988db0c5, beside: hops_oldest}
   forecast:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:12:06Z', seconds: 948, cluster: abf89458, beside: renewal}
   fuzz:
@@ -88,7 +88,7 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, explanation: 'The test''s recorder, by inference: it attributed etcd''s three last writes to the script that had stopped etcd. It did the same in a test in which a child of the script gets the PID of a process that has just exited; the PIDs of the failed run were not recorded. It now ignores such writes.', beside: hops_compiled}
   - {outcome: passed, code: e7294b8cdb6f, commit: 82b460fbcab4, finished: '2027-01-04T10:47:33Z', seconds: 384, cluster: ad01f91b}
   hops_oldest:
-  - {outcome: passed, code: e7294b8cdb6f, commit: d90a3e43c2e0, finished: '2027-01-03T14:52:50Z', seconds: 1911, cluster: ccee734c, beside: rollback_partial}
+  - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:11:21Z', seconds: 1356, cluster: ccee734c, beside: five_minors}
   interrupted:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:32:04Z', seconds: 1124, cluster: 349de49c, beside: workers kept_settings}
   ipv6:
