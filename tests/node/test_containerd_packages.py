@@ -11,7 +11,6 @@ from tests.support.node.containerd import (
     cache,
     debian_binaries,
     import_pause,
-    remove_newer_package,
     start,
 )
 from tests.support.node.rpm import node, rpm_overlays
@@ -47,7 +46,6 @@ INSTALL = {
 
 @pytest.fixture
 def debian(bare):
-    remove_newer_package(bare)
     bare.must(f"""set -e
         mkdir /os; cd /os; ln -s {releases.packages(cache())}/*.deb .; dpkg-scanpackages --multiversion . >Packages
         rm -rf /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] copy:/os ./' >/etc/apt/sources.list

@@ -53,15 +53,8 @@ def restart(machine, version=""):
     machine.must("systemctl restart containerd")
 
 
-def remove_newer_package(machine):
-    """The tests start from Debian 12's containerd, but the other systems of `make matrix` come with their own."""
-    version = "$(dpkg-query --show --showformat='${Version}' containerd 2>/dev/null)"
-    machine.must(f"case {version} in ''|{releases.OLD}*) ;; *) dpkg --purge --force-depends containerd ;; esac")
-
-
 def start(machine, settings="", top=""):
     """`settings` continue the section of the CRI plugin, and `top` is outside of any section."""
-    remove_newer_package(machine)
     machine.program("systemctl", SYSTEMCTL)
     machine.write(CONFIG, f'version = 2\n{top}\n[{CRI}]\nsandbox_image = "{PAUSE}"\n{settings}\n', 0o600)
     machine.must(

@@ -246,11 +246,13 @@ def system_overlays(repository: Path) -> Iterator[Overlays]:
     with sleeping("unshare", "--mount", "/bin/sh", "-c", MEMORY) as pid:
         write_bundle(Path(f"/proc/{pid}/root{BUNDLE}"))
         overlays = Overlays(pid, repository, str(SYSTEM.root()))
-        if SYSTEM.setup:
+        has_containerd = (SYSTEM.root() / "usr/bin/containerd").exists()
+        if SYSTEM.setup or has_containerd:
             with overlays.boot("system", keep=True) as machine:
-                machine.must("mkdir -p /debs")
+                # A test that needs containerd installs and starts the version that it wants.
+                machine.must("dpkg --purge --force-depends containerd containerd.io && mkdir -p /debs")
                 for deb in SYSTEM.debs():
                     machine.file(f"/debs/{deb.name}").write_bytes(deb.read_bytes())
-                machine.must(f"set -e; {SYSTEM.setup.strip()}")
+                machine.must(f"set -e\n{SYSTEM.setup}")
             overlays = Overlays(pid, repository, f"/mnt/system/up:{overlays.system}")
         yield overlays
