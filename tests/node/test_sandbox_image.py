@@ -5,6 +5,7 @@ import pytest
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.tagged_lines import Tag
 from tests.support import golden
+from tests.support.lab_cache import cached_files
 from tests.support.node import containerd
 from tests.support.node.containerd import CONFIG, PAUSE
 from tests.support.node.machine import KEEP
@@ -40,6 +41,22 @@ def test_a_missing_image_is_named_and_importing_it_helps(node, version):
     containerd.import_pause(node)
     confirmed = run(node)
     assert (confirmed.code, confirmed.text) == (0, "")
+
+
+@pytest.mark.parametrize("client", ["ctr", "crictl"])
+def test_a_stopped_runtime_is_named_and_starting_it_helps(node, client):
+    if client == "crictl":
+        node.must(f"ln -s {cached_files('crictl-*/crictl')[-1]} /usr/local/bin")
+    missing = run(node)
+    assert (missing.code, PAUSE in Tag.FAILED.texts(missing.text.splitlines())[0]) == (1, True)
+    containerd.import_pause(node)
+    node.must("kill -KILL $(cat /containerd.pid); rm /containerd.pid")
+    refused = run(node)
+    assert refused.code == 1
+    # The client's own error follows the first colon.
+    golden.check([Tag.FAILED.texts(refused.text.splitlines())[0].partition(": ")[0], refused.text.splitlines()[-1]])
+    containerd.restart(node)
+    assert run(node, f"{READY}; require_sandbox_image").code == 0
 
 
 def test_an_image_that_the_registry_has_is_pulled(node):

@@ -68,7 +68,7 @@ replace_staged_files() {
 # Check that a restart is safe, stop the kubelet and the components, swap the files, and start them again. Revert if they do not
 # become ready. `pod_logs`, the directory of pod logs, is set for the functions that this one calls.
 _restart_with_new_files() {
-    local restarting recreated stopped_at old_etcd_minor old_version unidentified why pod_logs
+    local restarting recreated stopped_at old_etcd_minor old_version unidentified why fix pod_logs
     pod_logs=$(find_pod_logs)
     restarting=$(_components_to_restart)
     recreated=$(_pods_to_recreate staged_path)
@@ -79,7 +79,7 @@ _restart_with_new_files() {
     unidentified=$(unidentified_component $restarting)
     [ -z "$unidentified" ] || _abandon "$unidentified is listening on this node, but not in the container of its static pod" \
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
-    has_sandbox_image || _abandon "$why" "$fix_sandbox_image"
+    has_sandbox_image || _abandon "$why" "$fix"
     _protect_etcd_data
 
     # Note what has to be dealt with afterwards: credentials that pods have mounted, leader Leases, and mounted volumes.

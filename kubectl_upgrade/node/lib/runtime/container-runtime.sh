@@ -93,6 +93,15 @@ curl_reaches_runtime() {
     with_cri "$image_endpoint" 20 call_cri ImageService/ImageFsInfo >/dev/null
 }
 
+# Does the runtime respond to any client that this node has?
+runtime_responds() {
+    case $client in
+        crictl) run_crictl 20 --runtime-endpoint "$endpoint" version ;;
+        ctr) with_timeout 20 ctr --address "${endpoint#unix://}" version </dev/null ;;
+        *) curl_reaches_runtime ;;
+    esac >/dev/null 2>&1
+}
+
 # pull_image IMAGE: pull it through the CRI if possible. Sets `pull_log` to the file that has the output.
 pull_image() {
     local hosts begun output

@@ -2,8 +2,6 @@
 
 include container-runtime containerd-settings cri crio
 
-fix_sandbox_image="import that image on this node, or set the container runtime's sandbox (pause) image to one that it can pull; then apply again"
-
 _first_image() {
     grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'
 }
@@ -26,7 +24,7 @@ sandbox_image() {
 }
 
 # has_sandbox_image [FUNCTION]: pull the image that the function prints, by default sandbox_image, if it is missing. If that fails, set
-# `why` and return 1. A repair is not held up, because its components may be down already.
+# `why` and `fix`, and return 1. A repair is not held up, because its components may be down already.
 has_sandbox_image() {
     local endpoint image_endpoint client pull_log image
     if in_repair; then
@@ -41,13 +39,19 @@ has_sandbox_image() {
     if has_image "$image" || with_cri "$endpoint" 20 cri_has_image "$image" >/dev/null || pull_image "$image"; then
         return 0
     fi
-    why="no pod can start on this node, because the container runtime lacks its sandbox image $image and cannot pull it"
+    if runtime_responds; then
+        why="no pod can start on this node, because the container runtime lacks its sandbox image $image and cannot pull it"
+        fix="import that image on this node, or set the container runtime's sandbox (pause) image to one that it can pull; then apply again"
+    else
+        why="no pod can start on this node, because the container runtime does not respond at $endpoint"
+        fix="start the container runtime, or read its journal if it does not stay up; then apply again"
+    fi
     why="$why: $(tail -n 1 "$pull_log" | one_line 300)"
     return 1
 }
 
 # require_sandbox_image [FUNCTION]
 require_sandbox_image() {
-    local why
-    has_sandbox_image "${1:-sandbox_image}" || fail "$why" "$fix_sandbox_image"
+    local why fix
+    has_sandbox_image "${1:-sandbox_image}" || fail "$why" "$fix"
 }
