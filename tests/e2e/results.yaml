@@ -41,6 +41,11 @@ carried:
   commit: f615ebca4a1d
   because: Only the words that name a basis of the estimated duration changed.
   repeat: []
+- old: 23ee16897a40
+  new: 971ab76aa00b
+  commit: d900957ef76f
+  because: Only the choice of the error changed, after the sandbox image could not be pulled.
+  repeat: [disk_budget]
 runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
@@ -123,7 +128,7 @@ runs:
   matrix-debian-13:
   - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   - {outcome: passed, code: e7294b8cdb6f, commit: b125ec76507d, finished: '2027-01-04T12:06:53Z', seconds: 639, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
-  - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
+  - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, explanation: 'The tests: the system has a containerd that does not run, and the tests expected none. The product rightly stopped, but its error blamed a missing image; both are fixed. The run was interrupted at 81 percent.', skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
   matrix-dnf5:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
   matrix-uutils:
