@@ -72,7 +72,7 @@ runs:
   crash-matrix:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:16:50Z', seconds: 955}
   disk_budget:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:14:28Z', seconds: 228, cluster: 72d3f4b3, beside: trial_third_node}
+  - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:27:35Z', seconds: 251, cluster: 72d3f4b3}
   first_upgrade:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:38:51Z', seconds: 222, cluster: 72d3f4b3}
   five_minors:
@@ -126,9 +126,8 @@ runs:
   - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919, explanation: 'The test: the files of all earlier tests had filled its tmpfs, so the scripts correctly refused to download. They are now deleted after each test.'}
   - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:51:20Z', seconds: 912}
   matrix-debian-13:
-  - {outcome: failed, code: e7294b8cdb6f, commit: f8c4e4757cce, finished: '2027-01-04T11:34:50Z', seconds: 729, explanation: 'The test: apt rejected a changed index, but not with the words that it uses on Debian 12.', skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
-  - {outcome: passed, code: e7294b8cdb6f, commit: b125ec76507d, finished: '2027-01-04T12:06:53Z', seconds: 639, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, explanation: 'The tests: the system has a containerd that does not run, and the tests expected none. The product rightly stopped, but its error blamed a missing image; both are fixed. The run was interrupted at 81 percent.', skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
+  - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:23:25Z', seconds: 706, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
   matrix-uutils:
