@@ -20,7 +20,7 @@ find_pod_logs() { echo /logs; }
 unidentified_component() { [ "$pod_logs" = /logs ] || echo wrong-logs; }
 await_components() { record await_components "$1"; sleep; why=$symptom; unready=$((unready - 1)); [ $unready -lt 0 ]; }
 find_member() { :; }
-has_sandbox_image() { why=no-image; [ ! -e /no-image ]; }
+has_sandbox_image() { why=no-image fix=import-it; [ ! -e /no-image ]; }
 await_member() { status=$stored; }
 etcdctl() { echo "$stored"; }
 other_containers() { :; }
@@ -279,7 +279,9 @@ def test_nothing_is_stopped_without_the_sandbox_image(shell):
     stage(shell, "etcd", "etcd:3.7.0-0")
     shell.write({"/no-image": ""})
     done = shell.run(REPLACE)
-    assert (done.failed, done.calls, "no-image" in done.text) == (True, [REMOVE], True)
+    assert (done.failed, done.calls) == (True, [REMOVE])
+    assert "no-image" in done.text
+    assert "import-it" in done.text
 
 
 def test_a_revert_does_not_ask_for_the_sandbox_image(shell):
