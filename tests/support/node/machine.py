@@ -90,7 +90,8 @@ def run(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
 
 
-# time only passes in pauses, faster by the factor in /pace if that exists
+# Time only passes in pauses, faster by the factor in /pace if that exists. The files are renamed into place, because a background
+# job may read the clock at any moment, and /proc/uptime is never empty.
 CLOCK = {
     "sleep": """#!/bin/sh
 case $1 in *.*) tenths=$((${1%.*} * 10 + ${1#*.})) ;; *) tenths=$(($1 * 10)) ;; esac
@@ -98,8 +99,8 @@ slept=0 pace=1
 [ ! -e /slept-tenths ] || read -r slept </slept-tenths
 [ ! -e /pace ] || read -r pace </pace
 tenths=$((slept + tenths * pace))
-echo $tenths >/slept-tenths
-echo $((tenths / 10)) >/slept
+echo $tenths >/slept.$$ && /bin/mv /slept.$$ /slept-tenths
+echo $((tenths / 10)) >/slept.$$ && /bin/mv /slept.$$ /slept
 exec /bin/sleep 0.01
 """,
     "cut": """\
