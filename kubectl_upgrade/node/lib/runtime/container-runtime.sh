@@ -93,7 +93,7 @@ curl_reaches_runtime() {
     with_cri "$image_endpoint" 20 call_cri ImageService/ImageFsInfo >/dev/null
 }
 
-# Does the runtime respond to any client that this node has?
+# Does the runtime respond to the client that find_runtime chose?
 runtime_responds() {
     case $client in
         crictl) run_crictl 20 --runtime-endpoint "$endpoint" version ;;

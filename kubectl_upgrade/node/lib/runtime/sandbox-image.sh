@@ -44,7 +44,7 @@ has_sandbox_image() {
         fix="import that image on this node, or set the container runtime's sandbox (pause) image to one that it can pull; then apply again"
     else
         why="no pod can start on this node, because the container runtime does not respond at $endpoint"
-        fix="start the container runtime, or read its journal if it does not stay up; then apply again"
+        fix="start the container runtime (for containerd, systemctl start containerd), or read its journal if it fails; then apply again"
     fi
     why="$why: $(tail -n 1 "$pull_log" | one_line 300)"
     return 1
