@@ -46,6 +46,11 @@ carried:
   commit: d900957ef76f
   because: Only the choice of the error changed, after the sandbox image could not be pulled.
   repeat: [disk_budget]
+- old: 971ab76aa00b
+  new: 3f0a703866ba
+  commit: 1b916f00f891
+  because: Only the advice of one error, for a container runtime that does not respond, and a comment changed.
+  repeat: []
 runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
