@@ -128,8 +128,7 @@ runs:
   machine-deployments:
   - {outcome: passed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:23:57Z', seconds: 660}
   matrix-bash-gawk:
-  - {outcome: failed, code: e7294b8cdb6f, commit: 3c6115a3ff4e, finished: '2027-01-04T11:22:42Z', seconds: 919, explanation: 'The test: the files of all earlier tests had filled its tmpfs, so the scripts correctly refused to download. They are now deleted after each test.'}
-  - {outcome: passed, code: e7294b8cdb6f, commit: eec2fe635bce, finished: '2027-01-04T11:51:20Z', seconds: 912}
+  - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:32:13Z', seconds: 1400}
   matrix-debian-13:
   - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, explanation: 'The tests: the system has a containerd that does not run, and the tests expected none. The product rightly stopped, but its error blamed a missing image; both are fixed. The run was interrupted at 81 percent.', skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
   - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:23:25Z', seconds: 706, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
