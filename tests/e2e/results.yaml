@@ -135,8 +135,7 @@ runs:
   matrix-dnf5:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
   matrix-uutils:
-  - {outcome: failed, code: e7294b8cdb6f, commit: 14ed68daed09, finished: '2027-01-04T12:47:01Z', seconds: 775, explanation: 'The tests: a stand-in used cp --parents, which fails in uutils 0.12 and which the product does not use. Another test followed an absolute symbolic link out of the watchdog''s root.', skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
-  - {outcome: passed, code: e7294b8cdb6f, commit: 2c4cf533941d, finished: '2027-01-04T13:01:39Z', seconds: 800, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
+  - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:53:51Z', seconds: 1298, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:56:01Z', seconds: 262, cluster: 86d06965, beside: air_gap}
   moved_socket:
