@@ -212,7 +212,7 @@ runs:
   stops:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:53Z', seconds: 1127, cluster: 72d3f4b3, beside: two_step one_drain repair}
   three_minors:
-  - {outcome: passed, code: e7294b8cdb6f, commit: bc6a184a809e, finished: '2027-01-04T02:59:04Z', seconds: 1318, cluster: 049f99ec, beside: one_drain}
+  - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:15:00Z', seconds: 1270, cluster: 049f99ec, beside: hops_newest}
   trial:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:04:17Z', seconds: 702, cluster: f3201314, beside: one_restart}
   trial_external_etcd:
