@@ -95,8 +95,7 @@ runs:
   hops_compiled:
   - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
   hops_newest:
-  - {outcome: failed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:29:18Z', seconds: 470, cluster: ad01f91b, explanation: 'The test''s recorder, by inference: it attributed etcd''s three last writes to the script that had stopped etcd. It did the same in a test in which a child of the script gets the PID of a process that has just exited; the PIDs of the failed run were not recorded. It now ignores such writes.', beside: hops_compiled}
-  - {outcome: passed, code: e7294b8cdb6f, commit: 82b460fbcab4, finished: '2027-01-04T10:47:33Z', seconds: 384, cluster: ad01f91b}
+  - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:29:00Z', seconds: 2108, cluster: ad01f91b, beside: three_minors hops_compiled}
   hops_oldest:
   - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:11:21Z', seconds: 1356, cluster: ccee734c, beside: five_minors}
   interrupted:
