@@ -93,7 +93,7 @@ runs:
   health_gate:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:51:37Z', seconds: 1124, cluster: 1c8dd30d, beside: repair}
   hops_compiled:
-  - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:36:00Z', seconds: 872, cluster: 122cb486, beside: hops_newest moved_socket}
+  - {outcome: passed, code: 3f0a703866ba, commit: bcd200192997, finished: '2027-01-05T19:51:28Z', seconds: 2188, cluster: 122cb486, beside: hops_newest}
   hops_newest:
   - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:29:00Z', seconds: 2108, cluster: ad01f91b, beside: three_minors hops_compiled}
   hops_oldest:
@@ -138,7 +138,7 @@ runs:
   minimum_memory:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:56:01Z', seconds: 262, cluster: 86d06965, beside: air_gap}
   moved_socket:
-  - {outcome: passed, code: e7294b8cdb6f, commit: d9f13f5a0cd5, finished: '2027-01-04T10:35:17Z', seconds: 358, cluster: 3343c87c, beside: hops_compiled}
+  - {outcome: passed, code: 3f0a703866ba, commit: ec5b8b3b0c01, finished: '2027-01-05T19:57:51Z', seconds: 382, cluster: 3343c87c}
   mutation:
   - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:31:36Z', seconds: 629}
   no_drain:
