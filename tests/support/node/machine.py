@@ -90,8 +90,8 @@ def run(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
 
 
-# Time only passes in pauses, faster by the factor in /pace if that exists. The files are renamed into place, because a background
-# job may read the clock at any moment, and /proc/uptime is never empty.
+# Time only passes in pauses, faster by the factor in /pace if that exists. The files are renamed into place, because
+# a background job may read the clock at any moment, and /proc/uptime is never empty.
 CLOCK = {
     "sleep": """#!/bin/sh
 case $1 in *.*) tenths=$((${1%.*} * 10 + ${1#*.})) ;; *) tenths=$(($1 * 10)) ;; esac
