@@ -1,7 +1,5 @@
 """Run the benchmarks that need no real cluster, each in its own process: `python -m bench [NAME...]`."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

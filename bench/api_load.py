@@ -1,7 +1,5 @@
 """Count the requests that the stage `workers` sends to a simulated API server, and the objects that it lists."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import sys
@@ -12,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
 from random import Random
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from bench.figures import print_figure
 from kubectl_upgrade.cli.main import collect_garbage_less_often
@@ -32,7 +30,6 @@ from kubectl_upgrade.simulation.workloads import READY_AFTER, Workloads
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
 
-T = TypeVar("T")
 _TARGET = RequestedVersion.parse("v1.35.4")
 _SECONDS_PER_OBJECT = 0.0002
 _READY_SECONDS = 20
@@ -77,7 +74,7 @@ class CountingApi(SimulatedApi):
         await self._transfer(path, len(found))
         return found
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

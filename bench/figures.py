@@ -1,7 +1,5 @@
 """Measures commands and functions, and prints the results as JSON lines."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

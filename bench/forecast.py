@@ -1,7 +1,5 @@
 """Forecast the drains of 200 nodes with 5,000 pods, on a real etcd, kube-apiserver and kube-scheduler."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import resource

@@ -1,7 +1,5 @@
 """Measure `prepare` beside a saturated API server on 1 + 1 nodes, with normal and with low priority for its actions."""
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import subprocess

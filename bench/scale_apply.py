@@ -1,7 +1,5 @@
 """Run `apply` on 5,000 simulated workers, 10 % at a time. Compare its simulated time with an ideal schedule."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import resource

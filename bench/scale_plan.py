@@ -1,7 +1,5 @@
 """Compare `plan` with `kubectl get`, on a real API server with 5,000 nodes and 50,000 pods simulated by kwok."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import statistics

@@ -1,7 +1,5 @@
 """Time writing, reading, validating and showing the plan file of 5,000 workers."""
 
-from __future__ import annotations
-
 import sys
 import time
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Run five small steps on 25 machines over ssh, with the tool's own code and with Ansible."""
 
-from __future__ import annotations
-
 import statistics
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Compare the tool's startup time with an empty typer application and kubectl, and time a refused connection."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Compare the memory of a trial with the node's estimate, on a new control plane node for each kind of data."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

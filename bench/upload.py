@@ -1,7 +1,5 @@
 """Compares the upload of a worker's files with scp, through one sshd on loopback. It needs root."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import resource

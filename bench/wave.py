@@ -4,8 +4,6 @@ The plugin's processes are real, and build their real clients from a kubeconfig 
 simulated clusters are in this process, so they are not counted; neither are TLS sessions and ssh processes.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import resource

@@ -4,8 +4,6 @@ A build writes it to the file COMMIT beside this module, and so does `git archiv
 placeholder, and git is asked. The build runs this module too, so it imports nothing but the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Package families: how Kubernetes is installed on a node. Add a new one to FAMILIES."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

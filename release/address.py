@@ -1,7 +1,5 @@
 """The address of the repository. The project is not published, so only a release knows it: from REPOSITORY_URL."""
 
-from __future__ import annotations
-
 import os
 import sys
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """Packs the standalone binary into a reproducible archive: the same files always give the same bytes."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import platform

@@ -1,7 +1,5 @@
 """A hook of the build backend that writes the commit into wheels and sdists, and copies the manual into wheels."""
 
-from __future__ import annotations
-
 import runpy
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -1,7 +1,5 @@
 """Writes the manifest for krew, with the platforms that have an archive in dist/."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from hashlib import sha256

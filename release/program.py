@@ -1,7 +1,5 @@
 """Starts the command line in released archives, after restoring the user's environment and finding their CAs."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Marks tests that need root and the repeated cases of a test, and runs `async def test_...`."""
 
-from __future__ import annotations
-
 import gc
 
 import pytest

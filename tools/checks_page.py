@@ -1,7 +1,5 @@
 """Generates docs/reference/checks.md from the declarations of the checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

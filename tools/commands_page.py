@@ -1,7 +1,5 @@
 """Generates docs/reference/commands.md from the help of the commands."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

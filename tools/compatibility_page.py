@@ -1,7 +1,5 @@
 """Generates docs/reference/compatibility.md from the renamed fields and the retired steps."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator
 from pathlib import Path

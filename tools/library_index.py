@@ -1,7 +1,5 @@
 """Generates the index of node/lib from the opening comment and the functions of each library."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

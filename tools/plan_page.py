@@ -1,7 +1,5 @@
 """Generates docs/reference/plan-reference.md from the plan file's schema."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs the demo in a terminal and records it as an animation in docs/images/demo.svg."""
 
-from __future__ import annotations
-
 import contextlib
 import html
 import os

@@ -1,7 +1,5 @@
 """mkdocs hooks: the README is a page of the site, and links out of docs/ point to the repository if it has a URL."""
 
-from __future__ import annotations
-
 import logging
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Generates docs/reference/rules.md from the rules of each Kubernetes minor version."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

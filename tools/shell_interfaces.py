@@ -3,15 +3,12 @@
 Run it as `python -m tools.shell_interfaces`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TypeVar
 
 from tools.shell_files import NODE, scripts_in, with_source_paths
 from tools.shell_syntax import TOP_LEVEL, Scope, ShellSyntaxError, scopes_of
@@ -19,10 +16,9 @@ from tools.shell_syntax import TOP_LEVEL, Scope, ShellSyntaxError, scopes_of
 ACTION_LIBRARY = "lib/action.sh"
 _CALLBACKS = re.compile(r"\bdefines?\b.*:\n((?:#   .*\n?)+)")
 _SOURCED = re.compile(r"(?:lib/)?[a-z0-9-]+\.sh")
-T = TypeVar("T")
 
 
-def closure(start: Iterable[T], following: Callable[[T], Iterable[T]]) -> set[T]:
+def closure[T](start: Iterable[T], following: Callable[[T], Iterable[T]]) -> set[T]:
     """Everything that can be reached from the start."""
     found: set[T] = set()
     pending = list(start)

@@ -1,7 +1,5 @@
 """What a shell script defines, calls, sets and reads, according to the syntax tree that shfmt prints."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Generates docs/reference/steps.md from the code of the steps."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from pathlib import Path

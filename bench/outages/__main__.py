@@ -4,8 +4,6 @@ The cases are one node, and 1 + 2 nodes with a neighbor that takes 120 s to stop
 also use the saved results of ways that are not measured this time. Each result's directory has the upgrade's output.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

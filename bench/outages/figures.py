@@ -1,7 +1,5 @@
 """Calculates the figures of `make bench-outages`, with their goals."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Compare `plan` with kubectl and kubeadm on a lab cluster. Run as root: `python -m bench.plan_cost`."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

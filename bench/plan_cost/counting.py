@@ -1,7 +1,5 @@
 """Counts a command's API requests with a proxy, and its ssh sessions with a wrapper around ssh."""
 
-from __future__ import annotations
-
 import shutil
 import threading
 from collections.abc import Iterator, Mapping

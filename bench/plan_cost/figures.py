@@ -1,7 +1,5 @@
 """Calculates the figures of `make bench-plan` from measurements."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Measures the work that a command causes on a node through ssh, excluding that of pods and services."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

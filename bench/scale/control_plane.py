@@ -1,7 +1,5 @@
 """Runs etcd, an API server and kwok as plain processes on 127.0.0.1. kwok simulates the kubelets."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Copies a simulated cluster to a real API server, and makes its objects as large as real ones."""
 
-from __future__ import annotations
-
 import json
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPSConnection

@@ -1,7 +1,5 @@
 """Run `plan` against a real API server with simulated nodes: `python -m bench.scale.plan_once KUBECONFIG`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Test machines for ssh. Each is an sshd with its own loopback address, host key and directory."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import subprocess

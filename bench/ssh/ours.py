@@ -1,7 +1,5 @@
 """Run the steps with the tool's own code: `python -m bench.ssh.ours SSH_CONFIG FOLDER ADDRESS...`."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Compare methods of upgrading lab clusters. Run as root: `python -m bench.upgrade`."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Upgrades a cluster with an Ansible playbook that runs the documented commands."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

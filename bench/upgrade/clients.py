@@ -1,7 +1,5 @@
 """Clients on a worker that use the Service `kubernetes` during an upgrade: a probe, client-go and an operator."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading

@@ -1,7 +1,5 @@
 """Creates the cluster of a benchmark, and resets it between measurements."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

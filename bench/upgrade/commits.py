@@ -1,7 +1,5 @@
 """Provides the tool as it was at an earlier commit, so that both can be measured on the same cluster."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Upgrades a cluster with the commands of Kubernetes' documentation, in documented.sh."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Prepares etcd before an upgrade is timed: its version and its amount of data."""
 
-from __future__ import annotations
-
 import base64
 import os
 from concurrent.futures import ThreadPoolExecutor

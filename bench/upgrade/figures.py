@@ -1,7 +1,5 @@
 """Calculates the figures of `make bench-upgrade` from results."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Measures the CPUs and the disk that all nodes share. Their load explains slow upgrades and gaps between writes."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 import threading

@@ -1,7 +1,5 @@
 """Upgrades a cluster with `kubectl upgrade-cp`, and reads the duration of each part from its journal."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Mapping, Sequence

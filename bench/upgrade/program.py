@@ -1,7 +1,5 @@
 """Runs a command with its output in a log file, and reads kubeadm's durations from that output."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """Saves results in a file, so that an interrupted benchmark can continue."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field

@@ -1,7 +1,5 @@
 """The cluster and the settings that every upgrade method receives."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Checks through the API that a cluster is completely upgraded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

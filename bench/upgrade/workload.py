@@ -1,7 +1,5 @@
 """Creates pods that drains have to evict: two for each worker, with a PodDisruptionBudget of 50 %."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Describes the first broken link on a node. What is broken behind it may only be a consequence."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.causes.known import Evidence, explain, manifest_of

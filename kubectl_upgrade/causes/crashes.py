@@ -1,7 +1,5 @@
 """Why a container crashes. An add-on's log is quoted. An application's may be private, so it is never read."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ A function only explains a link that is broken: swap, for example, is no fault o
 paste the commands in a fix, so a value from a node must be validated before it becomes part of one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

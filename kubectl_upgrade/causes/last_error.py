@@ -1,7 +1,5 @@
 """Finds the line of a log that explains a failure, and makes it readable."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Why a pod does not start. Only its events say why a sandbox or a volume is missing."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubectl_upgrade.causes.last_error import summarize_log_line

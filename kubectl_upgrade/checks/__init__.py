@@ -2,11 +2,9 @@
 reports missing facts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.checks import (
     add_ons,
@@ -180,7 +178,7 @@ CHECKS: dict[str, Check] = {check.name: check for check in _ALL}
 RETIRED: dict[str, tuple[str, ...]] = {}
 
 
-Result: TypeAlias = Literal["pass", "unknown", "info", "warn", "waived", "blocker"]
+Result = Literal["pass", "unknown", "info", "warn", "waived", "blocker"]
 """`unknown`: some facts that the check needs could not be read, so that part was not checked"""
 
 

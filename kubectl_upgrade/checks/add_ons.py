@@ -1,7 +1,5 @@
 """Checks software that an upgrade leaves alone, although it has to support the new version."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

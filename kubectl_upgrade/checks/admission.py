@@ -1,7 +1,5 @@
 """Checks of admission webhooks and policies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

@@ -1,7 +1,5 @@
 """Checks for a plan that uploads a downloads directory, because its cluster may have no registry."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

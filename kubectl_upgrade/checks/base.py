@@ -1,11 +1,9 @@
 """The types that describe a check, its input and its findings, and helpers that many checks share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.configuration import Difference, Settings
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -39,7 +37,7 @@ class Finding:
     """the current and the future values, formatted like the output of `kubectl diff`"""
 
 
-Judge: TypeAlias = "Callable[[Facts, CheckContext], Iterator[Finding]]"
+type Judge = Callable[[Facts, CheckContext], Iterator[Finding]]
 
 
 @dataclass(kw_only=True)

@@ -1,7 +1,5 @@
 """Checks that no reboot takes down the network through which a required admission webhook is called."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

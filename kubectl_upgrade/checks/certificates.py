@@ -1,7 +1,5 @@
 """Checks of certificates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """How a node with cgroup v1 can move to cgroup v2 (https://kubernetes.io/docs/concepts/architecture/cgroups/)."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.model.system import CgroupV1

@@ -1,7 +1,5 @@
 """The check of kubeadm's ConfigMaps: whether an upgrade can use them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

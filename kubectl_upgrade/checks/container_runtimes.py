@@ -1,7 +1,5 @@
 """Checks of container runtimes, and of the sockets at which kubeadm looks for them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Checks for a move to another version of containerd."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Checks that the control plane responds, at the cluster's endpoint and on each of its nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes

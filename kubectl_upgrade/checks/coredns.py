@@ -1,11 +1,9 @@
 """Checks of CoreDNS."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.configuration import how_to_disable
@@ -15,7 +13,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, rules_for
 
-Release: TypeAlias = tuple[int, int, int]
+type Release = tuple[int, int, int]
 
 _TAG = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 _EDIT = "kubectl -n kube-system edit cm coredns"

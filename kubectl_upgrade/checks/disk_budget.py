@@ -1,7 +1,5 @@
 """The disk budget of each node: everything that the upgrade will still write there."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 

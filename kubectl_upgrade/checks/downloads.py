@@ -1,7 +1,5 @@
 """Checks that nodes can download the packages and images of the target version."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

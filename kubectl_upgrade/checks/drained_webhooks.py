@@ -1,7 +1,5 @@
 """Checks that no drain takes down an admission webhook that the end of that drain depends on."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Checks what can block a drain or lose data in it: pods, their volumes and PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

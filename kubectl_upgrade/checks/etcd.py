@@ -1,7 +1,5 @@
 """Checks of etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

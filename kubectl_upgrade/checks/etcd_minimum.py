@@ -1,7 +1,5 @@
 """The check that etcd is new enough for the target version."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Checks what evictions cost workloads that no PodDisruptionBudget protects: work, a majority, or a template."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """Checks of an etcd that kubeadm does not manage."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 

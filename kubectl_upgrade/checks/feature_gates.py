@@ -1,7 +1,5 @@
 """The check of feature gates that newer minors have removed or locked."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain, islice

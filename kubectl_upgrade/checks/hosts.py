@@ -1,7 +1,5 @@
 """Checks of the nodes' machines: swap, clock, services and kernel."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 

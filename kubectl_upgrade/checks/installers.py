@@ -1,7 +1,5 @@
 """The check of what the cluster's installer needs after an upgrade, and of what it manages instead of kubeadm."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

@@ -1,7 +1,5 @@
 """Checks that kube-proxy's mode survives the upgrade, and the upgrades after it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems

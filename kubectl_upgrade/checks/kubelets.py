@@ -1,7 +1,5 @@
 """Checks that each kubelet starts with its node's configuration and state files."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

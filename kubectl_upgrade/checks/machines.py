@@ -1,7 +1,5 @@
 """Checks of nodes that Cluster API or machine-controller manages as Machines, and replaces instead of upgrading."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

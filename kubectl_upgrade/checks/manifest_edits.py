@@ -1,7 +1,5 @@
 """Decides which manual edits of static pod manifests an upgrade keeps."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Checks of static pod manifests, and of the files that they need."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

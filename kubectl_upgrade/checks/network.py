@@ -1,7 +1,5 @@
 """Checks the pods on which the network of all other pods depends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

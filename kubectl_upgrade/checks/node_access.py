@@ -1,7 +1,5 @@
 """Checks that every node is reachable, and is the machine that its Node object describes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from shlex import quote
 

@@ -1,7 +1,5 @@
 """Checks of the state of nodes, and of nodes that the plan does not upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.causes import first_cause

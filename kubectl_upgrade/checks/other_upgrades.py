@@ -1,7 +1,5 @@
 """Checks for other upgrades that are in progress, and for leftovers of earlier runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes

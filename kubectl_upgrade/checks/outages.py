@@ -1,7 +1,5 @@
 """Predicts which workloads the drains take down, and which ones restart with their only replica."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field

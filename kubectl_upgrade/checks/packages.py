@@ -1,7 +1,5 @@
 """Checks of the packages that are installed on the nodes, and of their package managers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from fnmatch import fnmatchcase

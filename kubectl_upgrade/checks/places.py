@@ -1,7 +1,5 @@
 """The files and ConfigMaps that give components their flags and feature gates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Checks that a node can run the scripts and binaries of an upgrade."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

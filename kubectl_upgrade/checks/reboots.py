@@ -1,7 +1,5 @@
 """Checks of a plan that reboots nodes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 

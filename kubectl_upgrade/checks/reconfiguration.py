@@ -1,7 +1,5 @@
 """The check of a reconfiguration: lists the changes on each node, and blocks those that cannot be rolled out."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Checks of what newer minors have removed, and of what their release notes ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice, product
 

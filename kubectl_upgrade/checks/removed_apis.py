@@ -1,7 +1,5 @@
 """Checks that no client depends on an API version that the target has removed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

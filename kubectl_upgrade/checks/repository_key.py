@@ -1,7 +1,5 @@
 """The check of the key that signs a node's Kubernetes repository."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Checks that report when control planes cannot be restarted in the fastest way, and why."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes

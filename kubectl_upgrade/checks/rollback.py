@@ -1,7 +1,5 @@
 """The check of configuration changes that a rollback would revert."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence

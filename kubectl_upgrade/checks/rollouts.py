@@ -1,7 +1,5 @@
 """Checks that the rollouts of Machines can finish, and how their controllers will drain the nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level

@@ -1,7 +1,5 @@
 """The check of settings that kubeadm would overwrite, and of objects that it would create."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

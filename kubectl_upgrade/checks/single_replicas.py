@@ -1,7 +1,5 @@
 """Chooses the Deployments that `--surge` keeps available during drains, and names those that it cannot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Checks that new API servers get the settings which they need to read the data in etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on

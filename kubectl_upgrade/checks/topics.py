@@ -1,7 +1,5 @@
 """Groups the checks by topic, for the lists in `explain` and in the manual."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.checks.base import Check
 

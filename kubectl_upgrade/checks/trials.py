@@ -1,7 +1,5 @@
 """Predicts whether the trial and the drain forecast can run."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Checks the nodes whose kubelets are upgraded under running pods: with `--no-drain`, and in a patch upgrade."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The check of a plan that updates the operating system."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

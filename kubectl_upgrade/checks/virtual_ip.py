@@ -1,7 +1,5 @@
 """The virtual IP of the cluster's endpoint."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on

@@ -3,8 +3,6 @@
 Unlike the other hooks, it is not a step of the plan, because it must also run if the plan is refused.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Iterator, Mapping
@@ -97,7 +95,7 @@ def run_hook_on_exit(file: Path, connection: Connection) -> Iterator[Outcome]:
     finally:
         try:
             failure = asyncio.run(_run_hook(file, connection, outcome))
-        except (asyncio.CancelledError, KeyboardInterrupt):
+        except asyncio.CancelledError, KeyboardInterrupt:
             failure = "was interrupted"
         except Exception as error:  # noqa: BLE001 - the result of `apply` matters more
             fix = f"; {error.fix}" if isinstance(error, UpgradeError) and error.fix else ""

@@ -1,7 +1,5 @@
 """The command line: the list of commands, and the spellings that kubectl users expect to work."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Shell completion. `completion` installs it; kubectl then asks this plugin for the candidates for each word."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil
@@ -109,7 +107,11 @@ def complete(words: list[str]) -> list[str]:
     *before, word = words or [""]
     # leave out a flag whose value is being typed: the parser would reject the whole line
     whole = before[:-1] if before and before[-1].startswith("-") else before
-    context: Any = _resolve_context(typer.main.get_command(app), {}, PROG, whole)
+    with _resolve_context(typer.main.get_command(app), {}, PROG, whole) as context:
+        return _candidates(context, before, word)
+
+
+def _candidates(context: Any, before: list[str], word: str) -> list[str]:
     for parameter in context.command.params:
         # also complete the flags that only `options` lists
         parameter.hidden = getattr(parameter, "rich_help_panel", None) == UNLISTED
@@ -211,9 +213,10 @@ def targets() -> list[str]:
 def _from_cluster(ctx: typer.Context, ask: Callable[[World], Coroutine[Any, Any, list[Any]]]) -> list[Any]:
     """Query the cluster that the flags on the command line select."""
     flags = {field.name: ctx.params[field.name] for field in fields(Connection) if ctx.params.get(field.name)}
+    flags["request_timeout"] = f"{_SECONDS}s"
 
     async def answer() -> list[Any]:
-        world = Connection(**flags | {"request_timeout": f"{_SECONDS}s"}).world()
+        world = Connection(**flags).world()
         try:
             return await ask(world)
         finally:
@@ -228,5 +231,5 @@ def _from_cluster(ctx: typer.Context, ask: Callable[[World], Coroutine[Any, Any,
 def _plan(ctx: typer.Context) -> Any:
     try:
         return load_plan(Path(ctx.params["file"]))
-    except (UpgradeError, KeyError, TypeError):
+    except UpgradeError, KeyError, TypeError:
         return None

@@ -3,8 +3,6 @@
 A flag overrides an environment variable, which overrides the settings file.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Where the user's settings and hooks are."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from pathlib import Path

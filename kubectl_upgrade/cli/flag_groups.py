@@ -1,7 +1,5 @@
 """Turns the fields of a dataclass into flags, so that several commands can share them."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The entry point: runs a command and turns errors into exit codes."""
 
-from __future__ import annotations
-
 import errno
 import gc
 import os
@@ -94,7 +92,7 @@ def keep_traceback() -> Path:
     text = f"upgrade-cp {full_version()}, Python {sys.version}\n\n{traceback.format_exc()}"
     try:
         directory = str(private_directory(default_root()))
-    except (OSError, UpgradeError):
+    except OSError, UpgradeError:
         directory = None
     name = f"upgrade-cp-bug-{datetime.now(UTC):%Y%m%dT%H%M%S}-"
     with NamedTemporaryFile("w", prefix=name, suffix=".txt", dir=directory, delete=False) as kept:

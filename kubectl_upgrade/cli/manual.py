@@ -1,7 +1,5 @@
 """The guides and the reference as text for a terminal. `guides/recovery/lost-quorum` names a section of a page."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Steps and scripts on nodes give that advice without knowing the plan's target, so it is recognized by its words.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
@@ -113,7 +111,7 @@ def _plan_in(file: Path | None) -> Plan | RepairPlan | None:
 
     try:
         return load_any(read_limited(file), str(file), checked=False)
-    except (OSError, PlanError):
+    except OSError, PlanError:
         return None
 
 

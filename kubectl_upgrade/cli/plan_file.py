@@ -1,13 +1,11 @@
 """Plan files on the command line: reading one from a file or from stdin, and writing one."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys
 from pathlib import Path
 from shlex import quote
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -19,10 +17,8 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.repair.plan import RepairPlan
 
-PlanFile: TypeAlias = Annotated[
-    Path, typer.Argument(metavar="PLAN", help="The plan file, or - for stdin.  [-f PLAN works, too]")
-]
-PlanOrDirectory: TypeAlias = Annotated[
+PlanFile = Annotated[Path, typer.Argument(metavar="PLAN", help="The plan file, or - for stdin.  [-f PLAN works, too]")]
+PlanOrDirectory = Annotated[
     Path,
     typer.Argument(
         metavar="PLAN",

@@ -4,8 +4,6 @@ Connection flags, the output file and directories are left out. They may hold se
 people who plan the same upgrade.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Iterator
 from dataclasses import fields

@@ -1,7 +1,5 @@
 """Tells a policy from a plan, even if it has mistakes."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml

@@ -1,7 +1,5 @@
 """The layout of `--help`: flags are grouped by topic, and rarely needed ones are only listed by `options`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """Makes a plan and verifies that `apply` would accept it. `check -f` does the same as `plan`, so that they agree."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.checks import blockers
 from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.operations.plan import CheckedUpgrade, plan_upgrade

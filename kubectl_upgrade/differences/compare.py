@@ -1,14 +1,12 @@
 """Turns the documents in the output of one trial into differences."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kubectl_upgrade.differences import diff, kubelet
 from kubectl_upgrade.differences.diff import as_flags, as_text, as_yaml, difference, parsed_flags, parsed_yaml
@@ -20,7 +18,7 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.world import Machine
 
-Lines: TypeAlias = tuple[str, ...]
+type Lines = tuple[str, ...]
 
 CONFIG_MAP = "ConfigMap "
 _MANIFESTS = tuple(

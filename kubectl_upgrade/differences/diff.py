@@ -3,14 +3,12 @@
 YAML and flags are parsed and written again, so comments, quoting and the order of keys and flags make no difference.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.yaml import plain_yaml
 from kubectl_upgrade.model.redaction import MASK, Redactor, mask
@@ -41,7 +39,7 @@ class Line(NamedTuple):
     """if it has a hidden value: the name of the list item that it belongs to, such as an environment variable"""
 
 
-Layout: TypeAlias = Callable[[Any, Redactor], Iterator[Line]]
+type Layout = Callable[[Any, Redactor], Iterator[Line]]
 
 
 def parsed_yaml(text: str) -> Any:

@@ -4,8 +4,6 @@ The dry run renders config.yaml, but never edits kubeadm-flags.env, and that of 
 real phase cannot run in its place, because it also changes the Node.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubectl_upgrade.model.versions import Version

@@ -1,7 +1,5 @@
 """Groups the differences of all nodes, and says which are not shown and why."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

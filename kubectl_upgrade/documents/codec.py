@@ -4,16 +4,14 @@ Fields are camelCase in documents. The allow-list types in model/types.py define
 whose document form differs from its fields provides its own codec: `from_plain` and `to_plain`.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import MISSING, dataclass, is_dataclass
 from difflib import get_close_matches
 from functools import cache
-from types import NoneType, UnionType
-from typing import Annotated, Any, Literal, TypeAlias, Union, get_args, get_origin, get_type_hints
+from types import NoneType
+from typing import Annotated, Any, Literal, TypeAliasType, Union, get_args, get_origin, get_type_hints
 
 from kubectl_upgrade.documents.problem import Problem, Where, quote_value
 from kubectl_upgrade.model.text import UNSEEN
@@ -22,7 +20,7 @@ from kubectl_upgrade.model.versions import Version
 
 # Takes a value, its location in the document, and a list to which it appends the problems that it finds. If it appends
 # any, its result must not be used.
-Decoder: TypeAlias = Callable[[object, Where, list[Problem]], Any]
+type Decoder = Callable[[object, Where, list[Problem]], Any]
 
 # a quoted string can contain any character as an escape sequence
 _UNSEEN = re.compile(f"[{UNSEEN}]")
@@ -255,7 +253,7 @@ def fields_of(cls: type) -> tuple[Field, ...]:
     fields = []
     for field in (field for field in dataclasses.fields(cls) if "comment" not in field.metadata):
         default = field.default if field.default_factory is MISSING else field.default_factory()
-        hint = _without_none(hints[field.name])
+        hint = _expanded(_without_none(hints[field.name]))
         required = default is MISSING or _is_constant(hint)
         key = camel(field.name)
         spelling = field.metadata.get("spelling", key)
@@ -265,7 +263,13 @@ def fields_of(cls: type) -> tuple[Field, ...]:
 
 def members(hint: Any) -> tuple[Any, ...]:
     """Members of a union. Empty for any other type."""
-    return get_args(hint) if get_origin(hint) in {Union, UnionType} else ()
+    return get_args(hint) if get_origin(hint) is Union else ()
+
+
+def _expanded(hint: Any) -> Any:
+    """The type that a generic alias such as `Some[str]` stands for."""
+    alias = get_origin(hint)
+    return alias.__value__[get_args(hint)] if isinstance(alias, TypeAliasType) else hint
 
 
 def _without_none(hint: Any) -> Any:

@@ -1,7 +1,5 @@
 """Limits for the files that a user names. They apply while reading, so a huge or endless file cannot exhaust memory."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator
 from pathlib import Path

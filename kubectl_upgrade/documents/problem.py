@@ -1,14 +1,11 @@
 """Problems in a document, and how messages show their locations."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass
-from typing import TypeAlias
 
 # keys and indexes from the root of the document: ("hops", 0, "stages", 2)
-Where: TypeAlias = "tuple[str | int, ...]"
+type Where = tuple[str | int, ...]
 
 _SHOWN = 60
 _KEY = re.compile(r"[A-Za-z][A-Za-z0-9-]*")

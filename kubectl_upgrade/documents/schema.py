@@ -1,20 +1,18 @@
 """Generates JSON Schema (2020-12) from dataclasses, with the docstrings of classes and fields as descriptions."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys
 from dataclasses import dataclass, field, is_dataclass
 from functools import cache
 from itertools import pairwise
-from typing import Annotated, Any, Literal, TypeAlias, get_args, get_origin
+from typing import Annotated, Any, Literal, get_args, get_origin
 
 from kubectl_upgrade.documents.codec import Field, encode, fields_of, members
 from kubectl_upgrade.model.types import VERSION, OneOf, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version
 
-Schema: TypeAlias = dict[str, Any]
+type Schema = dict[str, Any]
 
 
 @dataclass(slots=True)

@@ -1,12 +1,10 @@
 """Reads a small, safe subset of YAML 1.2, and records the position of every value."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import takewhile
-from typing import Any, TypeAlias
+from typing import Any
 from unicodedata import category
 
 import yaml
@@ -15,9 +13,9 @@ from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem, Where, format_location, quote_value
 from kubectl_upgrade.model.text import UNSEEN, encoding_of
 
-Plain: TypeAlias = "Scalar | list[Plain] | dict[str, Plain]"
+type Plain = Scalar | list[Plain] | dict[str, Plain]
 # line and column, both from 1
-Position: TypeAlias = "tuple[int, int]"
+type Position = tuple[int, int]
 
 MAX_DEPTH = 16
 MAX_SCALAR = 8 * 2**10
@@ -252,7 +250,7 @@ def _scalar(event: yaml.ScalarEvent) -> Scalar:
         raise DocumentError(_position(event), str(error), "quote it if it is a string") from error
 
 
-Scalar: TypeAlias = "bool | int | float | str | None"
+type Scalar = bool | int | float | str | None
 
 # the core schema: https://yaml.org/spec/1.2.2/#1032-tag-resolution
 CORE_SCHEMA = re.compile(

@@ -1,7 +1,5 @@
 """Writes YAML that is easy to review, and that has the same meaning in YAML 1.1 and 1.2."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

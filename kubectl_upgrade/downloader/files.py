@@ -1,7 +1,5 @@
 """Copies files from HTTPS servers into the directory. A file gets its name only once it is complete."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Downloads everything that plans and their rollbacks need, and writes the index last."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

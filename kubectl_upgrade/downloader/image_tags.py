@@ -1,7 +1,5 @@
 """Reads the tags of etcd, CoreDNS and pause from the source code that a release publishes next to its binaries."""
 
-from __future__ import annotations
-
 import re
 import tarfile
 import zlib

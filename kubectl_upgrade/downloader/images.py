@@ -1,7 +1,5 @@
 """Saves images as OCI archives. skopeo talks to the registry, with its own mirrors, logins and signature policy."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

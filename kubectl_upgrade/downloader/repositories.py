@@ -1,7 +1,5 @@
 """Copies a part of a package repository. Its signed index stays unchanged, so nodes verify it as usual."""
 
-from __future__ import annotations
-
 import gzip
 import lzma
 import re

@@ -5,8 +5,6 @@ operator's machine. The *lock* is a Lease in the cluster, and a *fence* is a fil
 A *takeover* continues a run without its journal. A *campaign* is a run that a scheduler repeats until it is done.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

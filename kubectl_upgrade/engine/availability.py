@@ -1,7 +1,5 @@
 """Measures the availability of the API server during a run, with periodic small reads and writes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress

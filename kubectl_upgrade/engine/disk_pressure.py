@@ -1,7 +1,5 @@
 """Reports the nodes that get DiskPressure during a run. This stops nothing: the health gate judges the effects."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """What every run changes by itself, whichever steps its plan has."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_NAME, PROBE_NAME, RESULTS_NAME
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, only

@@ -1,7 +1,5 @@
 """Decides, without changing anything, whether `apply` starts a run, resumes its own, or takes one over."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Reads add-ons: kube-proxy and CoreDNS, which kubeadm upgrades, and those that it does not upgrade."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections import Counter
@@ -61,7 +59,7 @@ def _mode(configuration: Maybe[str | Broken | None]) -> str | None:
         return None
     try:
         documents = list(yaml.load_all(configuration, yaml.CSafeLoader))
-    except (yaml.YAMLError, ValueError):
+    except yaml.YAMLError, ValueError:
         return None
     return next((str(document.get("mode") or "") for document in documents if isinstance(document, dict)), None)
 
@@ -72,7 +70,7 @@ def _server(kubeconfig: Maybe[str | Broken | None]) -> str:
     try:
         (cluster,) = yaml.load(kubeconfig, yaml.CSafeLoader)["clusters"]
         return str(cluster["cluster"]["server"]).removeprefix("https://")
-    except (yaml.YAMLError, ValueError, KeyError, TypeError):
+    except yaml.YAMLError, ValueError, KeyError, TypeError:
         return ""
 
 

@@ -1,7 +1,5 @@
 """Tests the changes that kubeadm and this tool will make with dry runs, if admission control might reject them."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

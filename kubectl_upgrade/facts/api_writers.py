@@ -1,7 +1,5 @@
 """Finds the clients that wrote objects through given API versions, from the objects' managedFields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """Finds the required webhooks that must admit what kube-proxy or the CNI plugin needs after a boot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubectl_upgrade.facts import webhook_rules as rules

@@ -1,7 +1,5 @@
 """Reads the cluster's CA, and kubelets' requests for serving certificates."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass

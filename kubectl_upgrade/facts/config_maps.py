@@ -1,7 +1,5 @@
 """Reads kubeadm's ConfigMaps so that two states of them can be compared: as single settings, or as hashes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Reads Jobs, StatefulSets and GitHub runners, which decide what the eviction of one of their pods costs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from math import inf
 

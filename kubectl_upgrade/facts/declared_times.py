@@ -1,7 +1,5 @@
 """How long a workload says that its pods may take to start, to finish and to terminate."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from kubectl_upgrade.model.unknown import Unknown

@@ -1,12 +1,10 @@
 """Reads all facts of a cluster from its API and its nodes, and changes nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import groupby
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 from kubectl_upgrade.facts import kubeadm_config, kubelet_config
 from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_kube_proxy
@@ -45,7 +43,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.workloads import Controllers
 from kubectl_upgrade.world import Cluster, Json, Machine, World
 
-ProbeWorkers: TypeAlias = Literal["auto", "all", "sample", "none"]
+type ProbeWorkers = Literal["auto", "all", "sample", "none"]
 
 ON_CONTROL_PLANES = tuple(name for name, fact in FACTS.items() if not fact.on_demand)
 # `auto` probes every worker up to this number, and a sample in larger clusters

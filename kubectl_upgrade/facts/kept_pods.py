@@ -1,7 +1,5 @@
 """Reads the pods of nodes whose kubelets are upgraded without a drain."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden

@@ -1,7 +1,5 @@
 """Reads ClusterConfiguration from the ConfigMap kube-system/kubeadm-config."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

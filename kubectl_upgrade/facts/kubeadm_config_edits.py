@@ -3,8 +3,6 @@
 Every function raises ValueError if the text is not structured as it expects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import lru_cache
 from io import StringIO

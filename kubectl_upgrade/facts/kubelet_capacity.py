@@ -3,8 +3,6 @@
 A kubelet that starts admits all of its pods again, and fails those that it would not accept now.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping
@@ -48,7 +46,7 @@ def shrinking_fields(before: Mapping[str, str], after: Mapping[str, str]) -> tup
 def _shrinks(name: str, before: Mapping[str, str], after: Mapping[str, str]) -> bool:
     try:
         return _SHRINKS[name](_value(name, before), _value(name, after))
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return True
 
 

@@ -1,7 +1,5 @@
 """Reads the cluster's KubeletConfiguration from the ConfigMap kube-system/kubelet-config."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Reads whether the pods of the CNI plugin, kube-proxy and CoreDNS are Ready."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Reads Nodes from the API."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The facts that affect how long a run takes. They vary between two looks at a cluster, so no plan contains them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

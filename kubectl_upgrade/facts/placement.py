@@ -1,7 +1,5 @@
 """Reads what ties pods to nodes: their own spec, and the node affinity of their PersistentVolumes."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden

@@ -1,7 +1,5 @@
 """Reads which images pods use and which nodes have them, for a cluster that may have no registry."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

@@ -2,14 +2,11 @@
 which the API shows as mirror pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
 from sys import intern
-from typing import TypeAlias
 
 from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
@@ -157,7 +154,7 @@ def keeps_empty_dir(pod: Json) -> bool:
     return any("emptyDir" in volume for volume in pod["spec"].get("volumes") or [])
 
 
-Selector: TypeAlias = "Callable[[Mapping[str, str]], bool]"
+type Selector = Callable[[Mapping[str, str]], bool]
 
 _BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 

@@ -1,7 +1,5 @@
 """Reads facts from nodes over ssh."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The fields of Nodes, pods and their owners that may be read from long lists: Cluster.list_mapped drops all others."""
 
-from __future__ import annotations
-
 from typing import Any, TypedDict
 
 

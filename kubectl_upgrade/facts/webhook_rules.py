@@ -1,7 +1,5 @@
 """Reads webhook configurations, and matches requests like apiserver/pkg/admission/plugin/webhook/predicates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple

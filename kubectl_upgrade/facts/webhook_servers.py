@@ -1,7 +1,5 @@
 """Finds the pods that serve required webhooks, and which of the requests around a drain those webhooks intercept."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

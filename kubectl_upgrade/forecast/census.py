@@ -1,7 +1,5 @@
 """What the forecast has to know about the whole cluster. It reads this from the real one, and not through the relay."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 

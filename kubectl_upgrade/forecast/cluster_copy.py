@@ -1,18 +1,16 @@
 """The API of the cluster's copy. node/lib/trial/trial-relay.sh relays the requests, and lists those that it allows."""
 
-from __future__ import annotations
-
 import json
 import re
 import zlib
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kubectl_upgrade.world import Clock, Json
 
-Relay: TypeAlias = Callable[[bytes], Awaitable[bytes | None]]
+type Relay = Callable[[bytes], Awaitable[bytes | None]]
 """Sends a message to the action on the node and returns its reply; None if the action is not listening."""
 
 # A message has at most this many writes. A list of pods counts as 10, because its response is large.
@@ -59,7 +57,7 @@ class Response(NamedTuple):
         """The API server's message."""
         try:
             return str(json.loads(self.body)["message"])
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return f"HTTP {self.status}" if self.status else "no response"
 
     def json(self) -> Json:
@@ -94,7 +92,7 @@ class ClusterCopy:
             parts = _STATUS_LINE.split(_decompressed(reply))
             if len(parts) != 2 * len(message) + 1:
                 raise CopyError(f"the node did not relay the requests: {parts[-1][:200].decode(errors='replace')}")
-            responses += map(Response, map(int, parts[1::2]), parts[0::2])
+            responses += map(Response, map(int, parts[1::2]), parts[0::2], strict=False)
         return responses
 
     async def change(self, requests: Sequence[Request]) -> None:

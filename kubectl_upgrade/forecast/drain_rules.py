@@ -1,7 +1,5 @@
 """Decides which pods a drain on the copy may evict, from the replicas that are missing. It sends no requests."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

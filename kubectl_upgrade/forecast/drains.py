@@ -1,7 +1,5 @@
 """Evaluates drains in the order of the plan, with as many nodes at once as the plan allows."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field

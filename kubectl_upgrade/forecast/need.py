@@ -4,8 +4,6 @@ A deadlock requires a PodDisruptionBudget or a surge pod, and an outage a pod th
 predict what the scheduler does: any field that is not listed here leaves the question to the scheduler itself.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -54,7 +52,7 @@ async def cannot_block(drains: Drains, cluster: Cluster) -> bool:
             return False
         nodes = await cluster.list_mapped("/api/v1/nodes", _if_schedulable, shape=NodeHealthShape)
         return any(_takes_all(node, pods) for node in nodes)
-    except (AccessError, ValueError):
+    except AccessError, ValueError:
         return False
 
 

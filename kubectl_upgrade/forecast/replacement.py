@@ -4,8 +4,6 @@ It is copied from the evicted pod and not from a template. So it keeps what admi
 and node selectors, and its owner may be of any kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 

@@ -1,17 +1,15 @@
 """What a forecast has found, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias, get_args
+from typing import Literal, NamedTuple, get_args
 
 from kubectl_upgrade.model.text import duration, several, visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 
 # the most serious first
-Kind: TypeAlias = Literal[
+Kind = Literal[
     "deadlock",
     "outage",
     "down",

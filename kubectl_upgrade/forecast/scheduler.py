@@ -1,7 +1,5 @@
 """Asks the copy's kube-scheduler where pods go, by creating them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import count

@@ -4,8 +4,6 @@ The check drained-webhooks finds those that taints, node labels and volumes caus
 others, such as a lack of capacity.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.facts.admission import read_required_webhooks

@@ -3,8 +3,6 @@
 The copy has no kubelets, so a replacement counts as Ready as soon as it has a node, if the evicted pod was Ready.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

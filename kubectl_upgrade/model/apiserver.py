@@ -1,11 +1,9 @@
 """What an API server reports: its health, the deprecated APIs in use, and which requests admission rejects."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from http import HTTPStatus
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.webhooks import BootWebhook, ServedWebhook
@@ -69,7 +67,7 @@ class DeprecatedApi:
         return f"{self.group}/{self.version}" if self.group else self.version
 
 
-Outcome: TypeAlias = Literal[
+type Outcome = Literal[
     "passed",
     "denied",  # refused by a webhook, a policy or the API server itself
     "broken",  # a required webhook cannot be called

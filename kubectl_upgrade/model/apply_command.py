@@ -3,8 +3,6 @@
 cli/terminal/suggested.py adds the connection flags when the command is printed.
 """
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass, fields, replace
 from pathlib import Path

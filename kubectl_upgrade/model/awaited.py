@@ -1,7 +1,5 @@
 """What a failed wait was waiting for. engine/remote/failure_causes.py asks those nodes and pods for the cause."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

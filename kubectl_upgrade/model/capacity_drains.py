@@ -2,8 +2,6 @@
 capacity for all pods.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.nodes import NodeObject, needs_drain

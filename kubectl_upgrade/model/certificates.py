@@ -1,7 +1,5 @@
 """The certificates on a node: when they expire, and which node and cluster they identify."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

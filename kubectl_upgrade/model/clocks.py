@@ -1,7 +1,5 @@
 """Compares the clocks of nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

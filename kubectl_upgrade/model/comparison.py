@@ -1,7 +1,5 @@
 """The result of a run: how the cluster at its end differs from the cluster before it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,16 +1,13 @@
 """How Kubernetes components are configured on a node, and where that differs from what kubeadm would write."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
 
 # path of a setting in a ConfigMap, such as `apiServer.extraArgs.v` → its value
-Settings: TypeAlias = Mapping[str, str]
+type Settings = Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,7 +1,5 @@
 """A node's containerd, and the release that a plan installs."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import NamedTuple

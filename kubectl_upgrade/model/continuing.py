@@ -1,7 +1,5 @@
 """The advice for continuing an upgrade whose plan file is gone, or no longer fits."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.model.apply_command import ApplyCommand

@@ -1,7 +1,5 @@
 """The one rule for the nodes to which an evicted pod can move. Checks, drains and the forecast all use it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import islice

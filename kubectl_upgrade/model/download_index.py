@@ -1,7 +1,5 @@
 """The index of a downloads directory, which `download` writes and a plan pins by its digest."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.versions import Version, package_version

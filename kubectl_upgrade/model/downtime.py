@@ -1,11 +1,8 @@
 """From a run's journal: which workloads had no Ready pod and for how long, and which nodes had DiskPressure."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from math import inf
-from typing import TypeAlias
 
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.text import duration, some_of, visible
@@ -13,7 +10,7 @@ from kubectl_upgrade.model.text import duration, some_of, visible
 DOWN = "Down during the run"
 DISK_PRESSURE = "DiskPressure during the run"
 # a start and an end in seconds since 1970. The end is infinite until it is known
-Span: TypeAlias = tuple[float, float]
+type Span = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)

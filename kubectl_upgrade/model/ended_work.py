@@ -1,7 +1,5 @@
 """The actions that may end early, and the exit codes with which they do."""
 
-from __future__ import annotations
-
 # the node has ended the work, because its live API server became much slower
 ENDED_BY_NODE = 79
 # a client has asked for it, with the verb `stop` of helper.sh

@@ -1,7 +1,5 @@
 """Addresses of nodes, and the endpoint of the API servers, written `host:port`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address

@@ -20,8 +20,6 @@ UpgradeError
     └── TerminatedError  143  SIGTERM in a campaign
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

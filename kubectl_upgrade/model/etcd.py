@@ -1,7 +1,5 @@
 """etcd: stacked members, external endpoints, versions, and the image tag that a run sets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubectl_upgrade.model.versions import Version

@@ -1,7 +1,5 @@
 """A loss that does not count against a run, or something that the run has not compared."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING

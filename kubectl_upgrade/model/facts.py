@@ -1,7 +1,5 @@
 """Everything that the tool has observed in a cluster. `Unknown` marks what it could not observe, and never passes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal

@@ -1,13 +1,11 @@
 """What does not work on a node, and the evidence for it. The package `causes` draws the conclusions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 # the chain on a node, in which a link cannot be judged while one before it is broken
-Link: TypeAlias = Literal[
+Link = Literal[
     "runtime",
     "kubelet",
     "etcd-service",
@@ -22,7 +20,7 @@ Link: TypeAlias = Literal[
 CHAIN: tuple[Link, ...] = get_args(Link)
 STATIC_PODS: tuple[Link, ...] = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 
-State: TypeAlias = Literal[
+State = Literal[
     "unhealthy",
     "out-of-memory",
     # of a systemd unit

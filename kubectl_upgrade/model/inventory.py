@@ -1,7 +1,5 @@
 """The cluster's configuration and nodes as a plan records them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated, Literal
 

@@ -5,11 +5,11 @@ Another version may have written the journal. Its unknown fields are skipped, an
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-from kubectl_upgrade.model.journal_event import EVENTS, OMIT_EMPTY, STORED_AS, EventT, JournalEvent
+from kubectl_upgrade.model.journal_event import EVENTS, OMIT_EMPTY, STORED_AS, JournalEvent
 
-RawEntry: TypeAlias = Mapping[str, Any]
+type RawEntry = Mapping[str, Any]
 
 
 class Entry(NamedTuple):
@@ -56,12 +56,12 @@ def decode_entries(entries: Iterable[RawEntry]) -> Iterator[Entry]:
         yield Entry(raw["at"], _decode_event(raw, EVENTS.get(raw["event"], JournalEvent)))
 
 
-def events_of(entries: Iterable[RawEntry], kind: type[EventT]) -> Iterator[EventT]:
+def events_of[EventT: JournalEvent](entries: Iterable[RawEntry], kind: type[EventT]) -> Iterator[EventT]:
     """Decode only the events of one kind."""
     return (_decode_event(raw, kind) for raw in entries if raw["event"] == kind.NAME)
 
 
-def last_event(entries: Sequence[RawEntry], kind: type[EventT]) -> EventT | None:
+def last_event[EventT: JournalEvent](entries: Sequence[RawEntry], kind: type[EventT]) -> EventT | None:
     """The newest event of one kind."""
     return next(events_of(reversed(entries), kind), None)
 
@@ -76,5 +76,5 @@ def label_of(raw: RawEntry) -> str:
     return f"{raw.get('event', '')} {raw.get('subject', '')}".strip()
 
 
-def _decode_event(raw: RawEntry, kind: type[EventT]) -> EventT:
+def _decode_event[EventT: JournalEvent](raw: RawEntry, kind: type[EventT]) -> EventT:
     return kind(**{name: raw[key] for name, key, _ in _FIELDS[kind] if key in raw})

@@ -6,7 +6,7 @@ Names are stored, so they never change. A field's value must be JSON, so nested 
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import ClassVar, NotRequired, TypedDict, TypeVar, dataclass_transform
+from typing import ClassVar, NotRequired, TypedDict, dataclass_transform
 
 # Metadata of a field. Without it, a field is stored under its own name unless it is None.
 OMIT_EMPTY = "omit-empty"
@@ -21,12 +21,11 @@ class JournalEvent:
     subject: str
 
 
-EventT = TypeVar("EventT", bound=JournalEvent)
 EVENTS: dict[str, type[JournalEvent]] = {}
 
 
 @dataclass_transform(kw_only_default=True, frozen_default=True, field_specifiers=(field,))
-def _event(name: str) -> Callable[[type[EventT]], type[EventT]]:
+def _event[EventT: JournalEvent](name: str) -> Callable[[type[EventT]], type[EventT]]:
     """Make a class a dataclass, and register it under the name that the journal stores."""
 
     def register(kind: type[EventT]) -> type[EventT]:

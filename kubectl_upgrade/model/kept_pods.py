@@ -1,10 +1,8 @@
 """Pods that keep running while their kubelet is replaced, and what about them the new kubelet may get wrong."""
 
-from __future__ import annotations
+from typing import Literal, NamedTuple
 
-from typing import Literal, NamedTuple, TypeAlias
-
-PodTrait: TypeAlias = Literal[
+PodTrait = Literal[
     "unmatched-node",
     "untolerated-taint",
     "stopped-container-with-devices",

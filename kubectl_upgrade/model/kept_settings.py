@@ -1,7 +1,5 @@
 """Settings that a kubeadm upgrade would overwrite, and which of them a plan keeps."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """What kubeadm reads from ConfigMaps before an upgrade: its own configuration, and those of its add-ons."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

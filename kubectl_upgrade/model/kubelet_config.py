@@ -1,7 +1,5 @@
 """The configuration that a node's kubelet reads, and where each setting comes from."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@
 - Via the endpoint: the kubelet uses the cluster's endpoint while kubeadm replaces the API server on its own node.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubectl_upgrade.model.endpoint import EndpointSeen, host_and_port, is_one_of, join_host_port

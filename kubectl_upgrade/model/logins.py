@@ -1,7 +1,5 @@
 """Nodes on which the client could not get a root shell, grouped by the cause."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The last resorts for a node that is down or unreachable, with what each one costs. Offer a repair before them."""
 
-from __future__ import annotations
-
 DELETE_NODE = "delete a Node only if its machine is gone for good, because its pods are then deleted without eviction"
 
 

@@ -1,18 +1,16 @@
 """MachineDeployments, Clusters and Machines, as the API returns them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
 
 MACHINE_CONTROLLER = "cluster.k8s.io/v1alpha1"
 # versions of Cluster API, newest first
-ClusterApi: TypeAlias = Literal["cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1"]
-MachineApi: TypeAlias = Literal["cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1", "cluster.k8s.io/v1alpha1"]
+ClusterApi = Literal["cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1"]
+MachineApi = Literal["cluster.x-k8s.io/v1beta2", "cluster.x-k8s.io/v1beta1", "cluster.k8s.io/v1alpha1"]
 
 
 def image_field(api: str) -> str:

@@ -1,7 +1,5 @@
 """Names of the labels, annotations, Leases and directories that the tool uses."""
 
-from __future__ import annotations
-
 # NodeRestriction admission lets no kubelet set labels under node-restriction.kubernetes.io: only an operator can mark a
 # node
 RUN_LABEL = "upgrade-cp.node-restriction.kubernetes.io/run"

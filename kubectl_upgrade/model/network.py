@@ -1,7 +1,5 @@
 """The pods on which the network of all other pods depends."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

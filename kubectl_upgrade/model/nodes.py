@@ -1,10 +1,7 @@
 """Nodes of the cluster: which of them an upgrade drains, in which order, and the pods that it evicts there."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from kubectl_upgrade.model.placement import Placement, Taint
 from kubectl_upgrade.model.text import natural_sort_key
@@ -12,7 +9,7 @@ from kubectl_upgrade.model.versions import Version
 
 # https://kubernetes.io/docs/reference/labels-annotations-taints/#topologykubernetesiozone
 ZONE_LABEL = "topology.kubernetes.io/zone"
-Key: TypeAlias = "tuple[tuple[tuple[int, int, str], ...], tuple[tuple[int, int, str], ...]]"
+type Key = tuple[tuple[tuple[int, int, str], ...], tuple[tuple[int, int, str], ...]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,10 +1,8 @@
 """The packages and images that a node has or can get."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from kubectl_upgrade.model.download_index import DOWNLOAD_AGAIN
 from kubectl_upgrade.model.repository_key import RepositoryKey
@@ -144,7 +142,7 @@ class Updates:
     """why the step fetch-updates will refuse them"""
 
 
-ImageState: TypeAlias = Literal[
+ImageState = Literal[
     "here",  # the container runtime has it already
     "offered",  # the registry has it
     "absent",  # neither has it

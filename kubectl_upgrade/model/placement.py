@@ -1,9 +1,7 @@
 """What a pod requires of its node: a node selector, node affinity, tolerations, and the node affinity of volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 # the only key that matchFields may have
 _NAME_FIELD = "metadata.name"
@@ -55,14 +53,14 @@ class Requirement(NamedTuple):
     def _compares(self, value: str) -> bool:
         try:
             difference = int(value) - int(self.values[0])
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             return False
         return difference > 0 if self.operator == "Gt" else difference < 0
 
 
-NodeSelector: TypeAlias = tuple[tuple[Requirement, ...], ...]
+type NodeSelector = tuple[tuple[Requirement, ...], ...]
 """A node has to meet all requirements of at least one term. An empty term matches no node."""
-VolumeAffinities: TypeAlias = Mapping[str, NodeSelector | None]
+type VolumeAffinities = Mapping[str, NodeSelector | None]
 """`namespace/name` of each bound PersistentVolumeClaim → the node affinity of its volume, if that has one."""
 
 

@@ -1,15 +1,13 @@
 """MachineDeployments and Clusters as a plan records them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 from kubectl_upgrade.model.machines import ClusterApi, MachineApi
 from kubectl_upgrade.model.types import NodeName, Pattern, Range, Slug, Uid
 from kubectl_upgrade.model.versions import Version
 
-Owner: TypeAlias = Annotated[
+Owner = Annotated[
     str,
     Pattern(r"none|[A-Z][A-Za-z]{0,62}/[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?", "none, or kind and name: Cluster/prod"),
 ]

@@ -1,7 +1,5 @@
 """Whether etcd and the API servers are healthy, and one etcd member may stop. Unknown counts as unhealthy."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubectl_upgrade.model.apiserver import Apiserver

@@ -3,8 +3,6 @@
 The plan does not contain it. node/lib/trial/trial-equal-data.sh says what it means.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """What changes when the current kubeadm-config and kubelet-config are rolled out without an upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_address
 

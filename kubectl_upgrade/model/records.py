@@ -1,7 +1,5 @@
 """What this tool keeps on a node: the fence and the actions of a run, and backups."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal

@@ -10,8 +10,6 @@ Nodes are not trusted, so every pattern must take linear time. Do not repeat a g
 Python before 3.11.5 matches that wrongly.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The OpenPGP key with which apt verifies a node's Kubernetes repository."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from math import inf

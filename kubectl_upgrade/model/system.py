@@ -1,7 +1,5 @@
 """A node's operating system: disks, clock, swap, systemd units, and what a reboot would change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal

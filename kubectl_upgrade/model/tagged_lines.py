@@ -4,8 +4,6 @@ lib/tagged-lines.sh prints them, and only this module parses them. Journals and 
 lines, so a tag never changes. The text after it may.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from enum import Enum

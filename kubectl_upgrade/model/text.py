@@ -1,11 +1,10 @@
 """Text for users: formats lists, counts and durations, and makes text safe for a terminal."""
 
-from __future__ import annotations
-
+import operator
 import re
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Sequence
-from os.path import commonprefix
+from itertools import takewhile
 from typing import Literal
 
 _LONG_VALUE, _CONTEXT = 100, 40
@@ -44,14 +43,19 @@ def shortened_change(old: str, new: str) -> tuple[str, str]:
     """Shorten two long values for display. Only what they have in common at the start and at the end is left out."""
     if max(len(old), len(new)) <= _LONG_VALUE:
         return old, new
-    start = len(commonprefix((old, new)))  # noqa: RUF071 - these are not paths
-    end = len(commonprefix((old[start:][::-1], new[start:][::-1])))  # noqa: RUF071 - as above
+    start = _common_length(old, new)
+    end = _common_length(old[start:][::-1], new[start:][::-1])
 
     def shortened(text: str) -> str:
         first, last = max(start - _CONTEXT, 0), min(len(text) - end + _CONTEXT, len(text))
         return ("…" if first else "") + text[first:last] + ("…" if last < len(text) else "")
 
     return shortened(old), shortened(new)
+
+
+def _common_length(one: str, other: str) -> int:
+    """The number of characters with which both strings begin."""
+    return sum(takewhile(bool, map(operator.eq, one, other, strict=False)))
 
 
 # Characters that no plan may contain: control characters, and those that are invisible or reorder the visible text

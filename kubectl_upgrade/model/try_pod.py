@@ -1,7 +1,5 @@
 """What a worker reports for its test pod."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Types of the values in a plan. Both its reader and its JSON Schema enforce their rules."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 

@@ -1,13 +1,8 @@
 """Values that could not be observed. Unknown never counts as good."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.model.redaction import redacted
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,5 +17,5 @@ class Unknown:
         object.__setattr__(self, "reason", redacted(self.reason))
 
 
-Maybe: TypeAlias = "T | Unknown"
+type Maybe[T] = T | Unknown
 NOT_ASKED = Unknown("not asked", needed=False)

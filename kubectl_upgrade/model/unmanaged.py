@@ -1,7 +1,5 @@
 """The components that kubeadm usually upgrades, but does not manage in a particular cluster."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 

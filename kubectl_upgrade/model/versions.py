@@ -1,7 +1,5 @@
 """Versions of Kubernetes: their order, the version skew policy, and the one that `--to` asks for."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import lru_cache, total_ordering

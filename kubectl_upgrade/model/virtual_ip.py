@@ -1,7 +1,5 @@
 """Which control plane holds the virtual IP of the cluster's endpoint. It can move at any time, so no plan pins it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts, HostFacts
 

@@ -4,8 +4,6 @@ A wait lasts as long as the awaited objects declare, counted from the last progr
 node of the same run does not count. A cap from the plan ends the wait in any case.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """Required admission webhooks that a drain or a reboot can take down."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterable, Mapping

@@ -1,17 +1,15 @@
 """Maintenance windows: the hours in which the upgrade of a node may start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta, tzinfo
 from itertools import groupby
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 from zoneinfo import ZoneInfo
 
 from kubectl_upgrade.model.types import ClosingTime, TimeOfDay, TimeZone
 
-Day: TypeAlias = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
+Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 DAYS: tuple[Day, ...] = get_args(Day)
 # for packages, kubeadm, kubelet and their waits. They take one or two minutes, or longer with a slow mirror or disk
 SECONDS_BESIDE_DRAIN = 300

@@ -1,7 +1,5 @@
 """What runs on the cluster, as far as an upgrade concerns it: controllers, add-ons, and clients of old APIs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

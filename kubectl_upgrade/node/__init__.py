@@ -1,7 +1,5 @@
 """Files that run on nodes: facts, actions, and the shell code that they share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from functools import cache

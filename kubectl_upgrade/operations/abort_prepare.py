@@ -1,7 +1,5 @@
 """Stops the trial or forecast of a `prepare`, for `abort`. It keeps running if its client is killed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

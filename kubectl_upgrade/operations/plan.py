@@ -1,7 +1,5 @@
 """Gathers the facts, runs the checks and calls the planner: for an upgrade, a maintenance or a rollback."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Prepare nodes before an upgrade: download packages and images there, and try the new version."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Chooses the backups that `backups prune` deletes, and says what would be lost with them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime

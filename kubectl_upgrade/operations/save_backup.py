@@ -1,7 +1,5 @@
 """Backs up every control plane outside a run, for `backups save`."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager

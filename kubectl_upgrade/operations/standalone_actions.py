@@ -4,13 +4,10 @@ All commands that work between runs share that fence. Their actions take turns o
 finish releases the node, so the others may have to fence it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 from kubectl_upgrade.engine.remote.actions import (
     ActionRunner,
@@ -35,7 +32,6 @@ from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, World
 
 FENCE = Fence(run=PREPARE_RUN_ID, epoch=1, owner="0" * 16)
-T = TypeVar("T")
 # how often other commands may release a node during one call
 _RELEASES = 5
 
@@ -88,7 +84,7 @@ class OpenNode:
             return await self.fenced(lambda: guard.run(runner(), action, attend))
         return await self.fenced(lambda: runner()(action, attend))
 
-    async def fenced(self, call: Callable[[], Awaitable[T]]) -> T:
+    async def fenced[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Make an idempotent call that needs the fence, and repeat it if another command has released the node."""
         for _ in range(_RELEASES):
             with suppress(LockedError, RecordsGoneError):
@@ -107,7 +103,7 @@ async def _fence(world: World, machine: Machine) -> None:
         await retry_ssh(world.clock, attempt)
     except NodeUnreachableError:
         raise
-    except (AccessError, LockedError):  # another command may have been removing the scripts at that moment
+    except AccessError, LockedError:  # another command may have been removing the scripts at that moment
         await retry_ssh(world.clock, attempt)
 
 
@@ -125,7 +121,7 @@ async def release_node(world: World, machine: Machine, notify: Callable[[str], N
     """Remove the fence and the scripts. Downloaded packages and images are kept for the upgrade."""
     try:
         await retry_ssh(world.clock, lambda: world.nodes.release(machine, FENCE))
-    except (NodeBusyError, LockedError):
+    except NodeBusyError, LockedError:
         return  # another command is using the node, or has just released it
     except UpgradeError as error:
         notify(f"{machine.name}: could not remove our scripts, so they remain until the upgrade: {error.message}")

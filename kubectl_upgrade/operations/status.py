@@ -1,7 +1,5 @@
 """Find out what a run is doing: from the API server and the nodes, or from the nodes alone if it is down."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,13 +1,11 @@
 """The first lines of `status`: the run's state, the reason for it, how many nodes are done, and what to type."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import lru_cache
 from shlex import quote
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import JournalState
@@ -20,7 +18,7 @@ from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import last_changes
 from kubectl_upgrade.world import World
 
-State: TypeAlias = Literal["none", "running", "paused", "waiting", "failed", "aborting", "unknown"]
+type State = Literal["none", "running", "paused", "waiting", "failed", "aborting", "unknown"]
 
 # `apply` renews the Lease of its availability probe every second; this allows for slow writes and for clock skew
 _ALIVE_SECONDS = 30

@@ -1,7 +1,5 @@
 """Lists and deletes the backups on control planes, and determines which of them a rollback needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Decides which cluster of a wave starts next, and when no more may start."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """How far one cluster of a wave is with its plan, read from the cluster alone."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

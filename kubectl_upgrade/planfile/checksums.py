@@ -4,11 +4,9 @@ They reveal edits that no comparison with a default plan can find, such as a del
 a signature: whoever edits a plan can also edit them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import islice
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.model.text import some_of
@@ -17,7 +15,7 @@ from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planfile.trailer import Trailer, checksum, read_trailer, trailer_lines
 
-How: TypeAlias = Literal["added", "removed", "changed", "reordered"]
+type How = Literal["added", "removed", "changed", "reordered"]
 
 _CONSTANT = {"apiVersion", "kind"}
 # the number of targets of each step, whose name is spelled with underscores

@@ -4,14 +4,12 @@ A checksum shows that a stage was edited, but not whether a soak became longer o
 can restore the stage.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import urlsafe_b64decode
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 # longer values, such as hashes, are not recorded; a window fits
 _LONGEST_TEXT, _LONGEST_WORD = 20, 250
@@ -34,7 +32,7 @@ class Option(NamedTuple):
 
 STEPS, TARGETS, NAME = Option("steps"), Option("targets"), Option("stage")
 _AFTER = "after."
-Options: TypeAlias = dict[Option, Any]
+type Options = dict[Option, Any]
 
 
 def options_of(stage: Mapping[str, Any]) -> Options:

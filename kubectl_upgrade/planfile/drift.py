@@ -1,7 +1,5 @@
 """Drift: changes to a cluster since its plan was made, except those that the run itself has made."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
 

@@ -1,7 +1,5 @@
 """What the steps of a plan change on each of its targets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The state that control planes should have during a run: the plan's pinned facts, updated by completed steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal

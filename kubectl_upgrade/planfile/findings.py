@@ -1,7 +1,5 @@
 """In a plan file, a finding that is the same on several nodes is written once. In a Plan it is one entry per node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, fields, replace
 from itertools import groupby

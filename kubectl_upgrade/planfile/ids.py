@@ -1,7 +1,5 @@
 """The IDs of stages, targets and steps. Journals, the lock and flags such as --pause-after contain their text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The versions that nodes have and that a plan gives them, grouped so that thousands of nodes need only a few lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ They use a step of the previous stage that mostly waits, and during which every 
 stopped, each write needs the disks of all others in a cluster of three, so no control plane installs packages then.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight
 from kubectl_upgrade.steps.waits import WaitAddOns

@@ -1,7 +1,5 @@
 """A summary of a plan in a few rows, shown at the top of both the plan file and its review."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from datetime import date

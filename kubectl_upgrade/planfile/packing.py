@@ -1,7 +1,5 @@
 """Packs the record at the end of a plan file into one short word."""
 
-from __future__ import annotations
-
 import zlib
 from base64 import b32decode, b32encode
 
@@ -43,6 +41,6 @@ def unpack(word: str) -> str:
     try:
         data = b32decode(word.translate(str.maketrans(_LETTERS, _DIGITS)) + "=" * (-len(word) % 8))
         text = decompressor.decompress(data, _MAX_BYTES).decode()
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         return ""
     return text if decompressor.eof else ""

@@ -1,13 +1,11 @@
 """The classes that make up a plan, and its digest. The plan file has the same fields in camelCase."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import dataclass, field
 from datetime import date
 from itertools import takewhile
-from typing import Annotated, Any, Literal, TypeAlias, TypeVar
+from typing import Annotated, Any, Literal
 
 from kubectl_upgrade.checks import CHECKS, RETIRED, Result
 from kubectl_upgrade.documents.codec import decoder, encode, field_alias
@@ -65,8 +63,6 @@ PARALLEL = 20
 # in one hop
 MAX_STAGES = 200
 
-Kind = TypeVar("Kind", bound=Step)
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
@@ -108,7 +104,7 @@ class Plan:
     origin: str = field(default="", compare=False, repr=False, metadata={"comment": True})
     """how the plan was generated, according to its header. It is not a field of the file, and not in the digest"""
 
-    def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
+    def steps_of[Kind: Step](self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes in all hops."""
         return tuple(step for hop in self.hops for step in hop.steps_of(*kinds))
 
@@ -302,7 +298,7 @@ class Hop:
     to: Version
     stages: Annotated[tuple[Stage, ...], Size(1, MAX_STAGES)]
 
-    def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
+    def steps_of[Kind: Step](self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes in all stages."""
         return tuple(step for stage in self.stages for step in stage.steps_of(*kinds))
 
@@ -416,7 +412,7 @@ class Stage:
         """The other steps, which count against maxUnavailable."""
         return self.steps[len(self.steps_ahead) :]
 
-    def steps_of(self, *kinds: type[Kind]) -> tuple[Kind, ...]:
+    def steps_of[Kind: Step](self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes."""
         return tuple(planned.step for planned in self.steps if isinstance(planned.step, kinds))
 
@@ -437,11 +433,6 @@ class Stage:
         return nodes_of(self.max_unavailable or "1", pool_size)
 
 
-Targets: TypeAlias = (
-    "tuple[NodeName, ...] | Literal['all', 'cluster', 'machineDeployments', 'clusterTopologies'] | PoolTargets"
-)
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolTargets:
     """The nodes of a pool that no earlier stage of this hop has upgraded."""
@@ -449,6 +440,9 @@ class PoolTargets:
     pool: Slug
     count: Annotated[int, Range(1, 10_000)] | None = None
     """upgrade only this many nodes, from the start of the pool"""
+
+
+Targets = tuple[NodeName, ...] | Literal["all", "cluster", "machineDeployments", "clusterTopologies"] | PoolTargets
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,7 +1,5 @@
 """The rows of a plan's summary that can differ between pools: their limits, their drains and the window."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubectl_upgrade.model.text import duration, several, some_of

@@ -1,7 +1,5 @@
 """Reads plan files, and reports all their problems with line numbers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The JSON Schema of plan files, for editors and other tools. `make schema` writes it to schemas/."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

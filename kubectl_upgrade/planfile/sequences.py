@@ -3,8 +3,6 @@
 Between two of them, the control planes have one version and one configuration, so the cluster can safely wait for days.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

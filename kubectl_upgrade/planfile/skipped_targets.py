@@ -1,7 +1,5 @@
 """The workers and MachineDeployments that a plan can no longer upgrade. The run skips them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Resolves the targets of a stage: which nodes or objects it upgrades."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The record consists of lines with a label and words: `# pools: w1=392faee3` is t
 wrote these lines into the file. They are now packed into one word, because they mean nothing to a reviewer.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

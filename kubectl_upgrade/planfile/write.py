@@ -1,7 +1,5 @@
 """Writes plan files: a summary first, then findings and steps with comments for the reviewer, pinned facts last."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.documents.codec import encode

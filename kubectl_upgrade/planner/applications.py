@@ -1,7 +1,5 @@
 """Records in a plan what its drains and soaks mean for applications, so that a review needs no cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,10 +1,7 @@
 """What upgrade and rollback plans share: the settings of a hop's order, and the parts of a plan around its hops."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from kubectl_upgrade.checks import CHECKS, CheckResult
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -24,8 +21,6 @@ from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
 from kubectl_upgrade.planner.undrained import scoped_waivers, undrained_nodes
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
-
-OrderKind = TypeVar("OrderKind", bound=BaseOrder)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +99,7 @@ def _pool_selectors(basis: Basis) -> Iterator[PoolSelector]:
             yield PoolSelector(pool=pool.name, selector=visible(defined.selector))
 
 
-def order_of(
+def order_of[OrderKind: BaseOrder](
     kind: Callable[..., OrderKind],
     way: tuple[Version, Version],
     facts: Facts,

@@ -1,7 +1,5 @@
 """Which backups a rollback uses."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 

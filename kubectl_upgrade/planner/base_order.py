@@ -4,8 +4,6 @@ A *hop* takes the cluster to one version, in *stages* that each run a list of *s
 the stages of one hop; each kind of hop has a subclass of `BaseOrder`. `_worker` lists the steps of a worker.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

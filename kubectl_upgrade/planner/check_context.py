@@ -5,8 +5,6 @@ because a user may have edited them. For an unedited plan, both must agree: test
 them field by field, so set a new field in both functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Chooses a newer patch release of the running etcd, which members get first if they are too old for the upgrade."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS

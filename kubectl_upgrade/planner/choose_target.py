@@ -1,7 +1,5 @@
 """Chooses the versions that the user did not specify: the newest ones that all control planes can install."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

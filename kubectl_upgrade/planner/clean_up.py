@@ -1,7 +1,5 @@
 """Ends each hop of an upgrade with a cleanup, so that the next hop can reuse the disk space."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, planned_steps

@@ -1,7 +1,5 @@
 """Makes the steps that restart a cluster's only API server hold connections."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.checks.restarts import connection_hold

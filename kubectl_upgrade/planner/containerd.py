@@ -1,7 +1,5 @@
 """Chooses the release for `plan --containerd`, and the nodes that need it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.checks.containerd import containerd_nodes

@@ -6,8 +6,6 @@ how control planes are restarted. Steps that `plan` adds for a particular cluste
 differences.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import fields, replace

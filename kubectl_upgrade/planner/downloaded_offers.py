@@ -1,7 +1,5 @@
 """Lets a downloads directory take the place of the nodes' repositories and registries in the facts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

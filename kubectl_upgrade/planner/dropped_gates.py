@@ -1,7 +1,5 @@
 """Chooses the feature gates that a hop drops."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubectl_upgrade.checks.places import in_config_maps, is_rewritten_on_node, on_nodes

@@ -1,7 +1,5 @@
 """Recognizes control planes that an earlier run has upgraded completely, so that a plan can leave them alone."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version

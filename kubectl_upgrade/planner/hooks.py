@@ -1,7 +1,5 @@
 """Puts the operator's hooks around each drain and each hop of a plan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

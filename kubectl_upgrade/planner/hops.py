@@ -4,8 +4,6 @@ With `--two-step`, control planes temporarily emulate the previous minor version
 that is possible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import pairwise

@@ -1,11 +1,8 @@
 """Records nodes, and the objects that manage Machines, for the plan."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import Etcd
@@ -24,8 +21,7 @@ from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planner.label_pools import members_of
 from kubectl_upgrade.planner.options import LabelPool
 
-T = TypeVar("T")
-_Groups: TypeAlias = dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]]
+type _Groups = dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]]
 
 
 def leader_first(facts: Facts) -> tuple[NodeObject, ...]:
@@ -229,7 +225,7 @@ def _admin_conf(facts: Facts, node: NodeObject) -> bool:
     )
 
 
-def _known(node: NodeObject, what: str, value: T | Unknown, kind: type[T]) -> T:
+def _known[T](node: NodeObject, what: str, value: T | Unknown, kind: type[T]) -> T:
     if isinstance(value, kind):
         return value
     raise _unknown(node, what, value if isinstance(value, Unknown) else Unknown("unexpected response"))

@@ -1,7 +1,5 @@
 """Assigns workers to the pools that the user has defined by label."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Plans node maintenance, either during the drains of an upgrade or in a hop that keeps the version."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

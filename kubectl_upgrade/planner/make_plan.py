@@ -1,7 +1,5 @@
 """Makes the plan of an upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A command reads its options before it asks the API server, so this module loads nothing of the planner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal

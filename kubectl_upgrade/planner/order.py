@@ -1,7 +1,5 @@
 """The order of an upgrade. `Order.stages` has the whole list."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.etcd import etcd_version

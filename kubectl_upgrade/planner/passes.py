@@ -1,7 +1,5 @@
 """The passes that complete every plan: an upgrade, a rollback, a maintenance, and the default plan of a review."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

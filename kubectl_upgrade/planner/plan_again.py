@@ -4,12 +4,9 @@ No digest covers the header, and operators paste the result into a shell. So onl
 copied, and one that accepts a risk only if the plan's body shows that it was accepted.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Collection, Iterator
-from typing import TypeAlias
 
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.versions import Version
@@ -21,7 +18,7 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.reboot import RebootStep
 
 # a flag, and its value unless it is a switch
-Choice: TypeAlias = tuple[str, ...]
+type Choice = tuple[str, ...]
 
 _HARMLESS_SWITCHES = {"--pause-after-canary", "--two-step", "--surge", "--restart-once", "--no-restart-once"}
 _HARMLESS_SWITCHES |= {"--no-kubelet-via-endpoint"}

@@ -1,7 +1,5 @@
 """Keeps a blocked plan from recording what no plan file may contain."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.documents.codec import decoder, encode

@@ -1,7 +1,5 @@
 """Plans maintenance in which kubeadm regenerates files: the configuration of nodes, or control plane certificates."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

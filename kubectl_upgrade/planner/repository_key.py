@@ -1,7 +1,5 @@
 """Adds the stage that refreshes the signing key of the Kubernetes repository."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import systems

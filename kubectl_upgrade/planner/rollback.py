@@ -1,7 +1,5 @@
 """Plans a rollback from the backups of the last upgrade. `RollbackOrder.rollback_stages` has the whole order."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,14 +1,11 @@
 """Label selectors, in the syntax of `kubectl get --selector`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
-from typing import TypeAlias
 
 from kubectl_upgrade.model.nodes import NodeObject
 
-NodeTest: TypeAlias = "Callable[[NodeObject], bool]"
+type NodeTest = Callable[[NodeObject], bool]
 
 SELECTOR_FIX = "use a selector such as tier=web, zone!=a, gpu, !gpu or zone in (a,b)"
 

@@ -1,7 +1,5 @@
 """Lets control plane nodes write their new files before a drain that takes a workload down."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """What each stage of a plan is for. A stage that is named after its only step is explained by that step."""
 
-from __future__ import annotations
-
 # in the order of an upgrade, then the others
 STAGES = {
     "pod-baseline": "Nodes run a test pod, to record what works before the first change.",

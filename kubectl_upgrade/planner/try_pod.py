@@ -4,8 +4,6 @@
 that a node is not blamed for what has never worked.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage, planned_steps

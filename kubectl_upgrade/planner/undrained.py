@@ -1,7 +1,5 @@
 """The nodes that `--no-drain` applies to, its waiver, and when to suggest it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Choices that turn out not to fit the cluster once its plan is made. The errors name them, not the plan's fields."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Adds the stage that uploads a downloads directory."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps

@@ -1,7 +1,5 @@
 """Applies the maintenance window to the control planes. Stages of pools get it in workers.py."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Which workers a plan upgrades, and in which stages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.model.errors import UsageError

@@ -4,8 +4,6 @@ A default applies when a plan omits the field. It never changes, so that older p
 often differs from what a new plan does. `explain` and the page of steps show both.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, RECOVERY_CAP_SECONDS
 from kubectl_upgrade.planner.order import APISERVER_GRACE_SECONDS
 from kubectl_upgrade.steps.base import Step

@@ -1,11 +1,8 @@
 """Starts, resumes, takes over and aborts a repair."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from hashlib import sha256
-from typing import TypeVar
 
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
@@ -29,8 +26,6 @@ from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.stages import Stages
 from kubectl_upgrade.repair.steps import LAST_STEP, Call, action_of
 from kubectl_upgrade.world import World
-
-T = TypeVar("T")
 
 
 async def apply_repair(
@@ -120,7 +115,7 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
     return run
 
 
-async def _in_journal(run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
+async def _in_journal[T](run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
     history, cluster = run.history, run.plan.cluster
     try:
         await history.record(run.options.begin_event())

@@ -1,7 +1,5 @@
 """Faults that no plan can repair. Each finding says what the operator has to do."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fnmatch import fnmatch
 

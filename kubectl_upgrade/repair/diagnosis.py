@@ -1,7 +1,5 @@
 """Turns what was found on the nodes into a repair plan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

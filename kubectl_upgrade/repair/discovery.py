@@ -1,7 +1,5 @@
 """Finds a cluster's nodes, with or without its API. Every source is followed, because any one of them can be wrong."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Before a repair changes anything, the diagnosis is repeated, and has to lead to the repair that was reviewed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses the repair of etcd that loses least."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """The state of one etcd member, from the facts repair-etcd, repair-snapshot, repair-data and repair-hash."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,9 +1,7 @@
 """The findings of a diagnosis, and the checks that they belong to."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.checks import Result
 from kubectl_upgrade.model.text import visible
@@ -11,7 +9,7 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.node_state import is_node_name
 
 # docs/guides/recovery.md or docs/reference/repairs.md describes each one
-Check: TypeAlias = Literal[
+Check = Literal[
     "cluster-identity",
     "node-clock",
     "free-space",

@@ -1,7 +1,5 @@
 """Carries new kubelet certificates from a control plane to the workers. Their keys are never stored on this machine."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """What the kubeconfig and the state directory say about a cluster whose API is down."""
 
-from __future__ import annotations
-
 import ssl
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Says what is wrong with one etcd member, and whether that justifies new data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from urllib.parse import urlsplit

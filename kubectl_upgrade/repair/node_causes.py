@@ -1,7 +1,5 @@
 """Turns the cause of each node's failure into a finding, and decides whether that blocks a repair."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

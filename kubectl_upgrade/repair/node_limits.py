@@ -1,7 +1,5 @@
 """What could keep a control plane from getting new etcd data, from the fact repair-limits."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubectl_upgrade.facts.hosts.lines import Lines, read

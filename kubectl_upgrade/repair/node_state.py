@@ -1,7 +1,5 @@
 """What a repair observes on one node, apart from the details of etcd in etcd_state.py."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The order of a repair. Its safety depends on this order, so a plan with any other stages is refused."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Decides whether a repair whose steps are done has succeeded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 

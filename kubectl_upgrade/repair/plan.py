@@ -1,7 +1,5 @@
 """The classes that make up a repair plan. The file has the same fields in camelCase."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import Annotated, ClassVar, Literal

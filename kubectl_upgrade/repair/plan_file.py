@@ -1,7 +1,5 @@
 """Reads and writes repair plans, and refuses those that are unsafe."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.codec import decoder, encode

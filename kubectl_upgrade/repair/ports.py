@@ -1,7 +1,5 @@
 """Before a repair stops anything, it tests every connection that the new etcd members will need."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import partial
 

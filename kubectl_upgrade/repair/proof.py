@@ -1,12 +1,10 @@
 """Tests the data of etcd's members. That a member does not run proves nothing, and neither does the ID in an alarm."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from kubectl_upgrade.facts.hosts.lines import Lines, read
 from kubectl_upgrade.model.errors import AccessError
@@ -16,8 +14,6 @@ from kubectl_upgrade.repair.etcd_state import Etcd, KeyHash, parse_copy, parse_h
 from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.pending import track_wait
-
-T = TypeVar("T")
 
 
 async def verify_data(world: World, survey: Survey) -> None:
@@ -96,7 +92,7 @@ class _DataTests:
                 return candidate, [name for name in hashes if hashes[name] == candidate]
         return None, []
 
-    async def _probe(self, name: str, fact: str, parse: Callable[[Lines], T], doing: str) -> Maybe[T]:
+    async def _probe[T](self, name: str, fact: str, parse: Callable[[Lines], T], doing: str) -> Maybe[T]:
         try:
             with track_wait(doing, None, routine=True):
                 outputs = await self.world.nodes.probe(self.survey.nodes[name].machine, [fact])

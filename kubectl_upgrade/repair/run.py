@@ -3,8 +3,6 @@
 The fences on the control planes are the only lock, and the nodes' records say which steps are done.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """The JSON Schema of repair plans. `make schema` writes it to schemas/."""
 
-from __future__ import annotations
-
 import json
 
 from jsonschema import Draft202012Validator

@@ -1,7 +1,5 @@
 """Runs the stages of a repair, and skips the steps that the nodes have recorded as done."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """The steps of a repair. Each runs the action of the same name, with arguments that follow from the plan."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What a repair does, and what the operator has to do afterwards."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.model.text import several, some_of

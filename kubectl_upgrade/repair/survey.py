@@ -1,7 +1,5 @@
 """The nodes that a repair has found, and the control planes that are missing according to any source."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

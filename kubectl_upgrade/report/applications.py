@@ -1,7 +1,5 @@
 """What happened to applications while a run lasted: their outages, and their pods on nodes that were not drained."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

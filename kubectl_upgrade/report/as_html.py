@@ -1,7 +1,5 @@
 """The report of a run as one HTML page. It loads nothing, and its policy forbids scripts, images and fonts."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections import Counter
 from collections.abc import Iterator, Sequence

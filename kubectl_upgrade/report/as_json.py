@@ -1,7 +1,5 @@
 """Reports of runs and reviews of plans as JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """Reports and reviews as Markdown. Untrusted text can add no links, no mentions, and no formatting except code."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Iterable, Iterator, Sequence

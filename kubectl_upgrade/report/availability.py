@@ -1,7 +1,5 @@
 """The availability of the API in summaries and reports. Nothing is claimed for a period that was not measured."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Lists the differences between two plans. It compares their data, so it needs no knowledge of any step or field."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Lists how a plan differs from the one that `plan` would write by default, whether through flags or edits."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from kubectl_upgrade.planfile.plan import Plan

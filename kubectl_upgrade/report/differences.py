@@ -1,7 +1,5 @@
 """The wording of differences, for `prepare` and for the reports of runs."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The images, packages and binaries that the nodes download for a plan, which an air-gapped mirror must have."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

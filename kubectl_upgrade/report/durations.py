@@ -1,7 +1,5 @@
 """Adds up the expected durations of steps to those of targets and stages."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from math import ceil
 

@@ -1,13 +1,10 @@
 """Builds HTML from elements, so that no text can become markup."""
 
-from __future__ import annotations
-
-from typing import TypeAlias
 from xml.etree.ElementTree import Element, tostring
 
 from kubectl_upgrade.model.text import escape_for_terminal
 
-Child: TypeAlias = Element | str | None
+type Child = Element | str | None
 
 
 def tag(name: str, /, *children: Child, **attributes: object) -> Element:

@@ -1,7 +1,5 @@
 """Estimates how long a plan takes, from what is known about its cluster and about earlier runs on it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from statistics import fmean
 

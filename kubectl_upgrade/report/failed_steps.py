@@ -1,7 +1,5 @@
 """The steps of a stored run that failed last, with their saved output."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,11 +1,9 @@
 """One cluster's row in the table of a fleet: its support, certificates, runtime and backup, and its blockers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from kubectl_upgrade.checks import CheckResult, blockers
 from kubectl_upgrade.model.certificates import Certificates
@@ -17,7 +15,7 @@ from kubectl_upgrade.operations.plan import CheckedUpgrade
 from kubectl_upgrade.planner.backups import backups_of
 from kubectl_upgrade.rules import known_minors, rules_for
 
-State: TypeAlias = Literal["ready", "blocked", "incomplete", "unreachable", "invalid"]
+type State = Literal["ready", "blocked", "incomplete", "unreachable", "invalid"]
 
 
 class Support(NamedTuple):

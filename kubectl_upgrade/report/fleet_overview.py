@@ -1,7 +1,5 @@
 """The first screen of a directory's review: each warning and finding once, with the clusters that have it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

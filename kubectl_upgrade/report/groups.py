@@ -4,8 +4,6 @@ Only the fields that are listed here are left out of the comparison. Every other
 plans later, puts plans that differ in it into separate groups.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """The part of a plan's review that lists what changes on each node: commands, files and API objects."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

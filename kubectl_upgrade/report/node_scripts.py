@@ -1,7 +1,5 @@
 """The scripts that a plan can run on its nodes, for `show --text`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.facts.hosts import FACTS

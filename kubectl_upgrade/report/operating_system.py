@@ -1,7 +1,5 @@
 """What a run did to the operating systems of its nodes: packages, kernels, reboots."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.report.run_report import RunReport, TargetReport

@@ -1,7 +1,5 @@
 """Tracks the progress of a run from its events, and estimates the remaining time."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 

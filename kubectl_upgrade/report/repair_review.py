@@ -1,7 +1,5 @@
 """The review of a repair plan, in the same form as that of an upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The first screen of a plan's review. Text, Markdown and JSON all render the same `Review`."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

@@ -1,12 +1,10 @@
 """Builds the report of a run from its journal: stages, targets, applies, and the availability of the API and etcd."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.differences.summary import Differences, differences_of
 from kubectl_upgrade.engine.handlers.backups import kept_backups
@@ -36,8 +34,8 @@ from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target, Worker
 from kubectl_upgrade.world import Json
 
-Role: TypeAlias = Literal["control plane", "worker", "cluster"]
-Result: TypeAlias = Literal["done", "skipped", "failed", "begun", "not begun"]
+type Role = Literal["control plane", "worker", "cluster"]
+type Result = Literal["done", "skipped", "failed", "begun", "not begun"]
 
 
 @dataclass(slots=True, kw_only=True)

@@ -1,7 +1,5 @@
 """What every report format says about a run: its headline, its audit record, its times, and what needs attention."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Removes the number of workers from a plan's data, so that plans for clusters of different sizes can be compared."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from typing import Any

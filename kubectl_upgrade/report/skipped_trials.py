@@ -1,7 +1,5 @@
 """The trials, forecasts and parts of the pod test that a run had to skip, for its summary and its report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The details of a plan's review: what each stage runs on each node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

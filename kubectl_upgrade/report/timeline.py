@@ -1,7 +1,5 @@
 """The timeline of a run as SVG: one row each for the API, etcd and every node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

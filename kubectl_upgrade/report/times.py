@@ -1,10 +1,8 @@
 """How long each target of a run has spent on each kind of work."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.planfile.ids import StepId, TargetId
@@ -13,7 +11,7 @@ from kubectl_upgrade.steps import STEPS
 TIMES_TITLE = "Seconds spent on each kind of work"
 TIME_COLUMNS = ("node", "total", "prepare", "kubeadm", "drain", "waits", "rest")
 
-Kind: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
+type Kind = Literal["prepare", "kubeadm", "drain", "waits", "rest"]
 
 
 def kind_of(step: str) -> Kind:

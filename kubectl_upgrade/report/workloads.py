@@ -1,7 +1,5 @@
 """What the summary and the report say about workloads: the comparison, and the health gate's excuses beside it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 

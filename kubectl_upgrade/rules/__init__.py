@@ -1,11 +1,8 @@
 """The rules for upgrades to each Kubernetes minor version, from one file per version, such as `1.35.yaml`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from importlib import resources
-from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem
@@ -15,8 +12,6 @@ from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.rule_types import BadPatch, Hazard, ImagesRule, KubeletConversion, Note, Rules
-
-T = TypeVar("T")
 
 
 @cache
@@ -117,7 +112,7 @@ def read_rules(data: bytes, name: str) -> Rules:
     return read_document(Rules, data, name)
 
 
-def read_document(kind: type[T], data: bytes, name: str) -> T:
+def read_document[T](kind: type[T], data: bytes, name: str) -> T:
     """Read a file of this package as an instance of `kind`. ValueError names every problem with its line."""
     try:
         document = read_yaml(data, anchors=True)
@@ -145,7 +140,7 @@ def _order(minor: str) -> tuple[int, int]:
 
 OFFICIAL_REGISTRY = "registry.k8s.io"
 # as the cluster has them, or as a plan pins them
-ImageSettings: TypeAlias = KubeadmConfig | ClusterConfiguration
+type ImageSettings = KubeadmConfig | ClusterConfiguration
 
 
 def needed_images(config: ImageSettings, version: Version, listed: Mapping[str, str] | None = None) -> tuple[str, ...]:

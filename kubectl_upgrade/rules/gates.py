@@ -1,7 +1,5 @@
 """Feature gates that a plan drops, because they have the value that their removal makes permanent."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.model.configuration import ComponentFlags

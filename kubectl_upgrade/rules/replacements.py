@@ -1,7 +1,5 @@
 """Replaces removed flags in kubeadm-config with their successors."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig

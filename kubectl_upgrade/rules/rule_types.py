@@ -1,19 +1,16 @@
 """The kinds of rules that a minor may have. Its file, such as `1.35.yaml`, has the same fields in camelCase."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
-from typing import Annotated, Literal, TypeAlias, TypeVar
+from typing import Annotated, Literal
 
 from kubectl_upgrade.model.kept_pods import PodTrait
 from kubectl_upgrade.model.kubeadm_config import SECTIONS
 from kubectl_upgrade.model.types import Date, EtcdTag, OneOf, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 
-T = TypeVar("T")
 # a list that is omitted if it would be empty
-Some: TypeAlias = Annotated[tuple[T, ...], Size(1, 1000)]
+type Some[T] = Annotated[tuple[T, ...], Size(1, 1000)]
 
 COMPONENTS = ("kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "etcd")
 Component = Annotated[str, OneOf(COMPONENTS)]

@@ -4,8 +4,6 @@ A manifest does not show whether a flag of kubeadm-config was removed by hand or
 pairs decide that where it matters. The trial finds any other conflict, because it starts the real component.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A running action on a simulated node: its output, its duration, and the faults that fire during it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -4,13 +4,10 @@ Every action is in exactly one of `ACTIONS`, `WITHOUT_EFFECT` and `UNAVAILABLE`.
 other actions read needs a function, the model, and an entry in `ACTIONS`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache
-from typing import TypeAlias
 
 from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.ended_work import ENDED_ON_REQUEST
@@ -159,7 +156,7 @@ async def change_nothing(action: Action, *args: str) -> None:
         action.log(f"done: {' '.join(args)}")
 
 
-Model: TypeAlias = "Callable[..., Awaitable[None]]"
+type Model = Callable[..., Awaitable[None]]
 
 _ARGUMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._,:=+/-]{0,255}")
 _SPEED_UPS = r"apiserver-grace=([5-9]|[12][0-9])|nudge-kubelet=yes"
@@ -300,7 +297,11 @@ def model_of(action: str, args: Sequence[str]) -> Model:
     model, patterns = ACTIONS[action]
     more = len(args) - len(patterns) if action in _OPTIONAL else 0
     wanted = [*patterns, *[_OPTIONAL.get(action, "")] * more]
-    fit = len(args) == len(wanted) and all(map(re.fullmatch, wanted, args)) and all(map(_ARGUMENT.fullmatch, args))
+    fit = (
+        len(args) == len(wanted)
+        and all(map(re.fullmatch, wanted, args, strict=True))
+        and all(map(_ARGUMENT.fullmatch, args))
+    )
     if not fit:
         raise UnplannedError(f"{action} does not take the arguments {' '.join(map(repr, args))}")
     for arg in args:

@@ -1,7 +1,5 @@
 """Simulates admission webhooks that refuse changes, or that are unavailable while their pods are."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,13 +1,11 @@
 """What the API server answers, and what a request changes."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError
 from kubectl_upgrade.simulation.api_paths import (
@@ -31,8 +29,6 @@ from kubectl_upgrade.simulation.status import copy_with_status, with_status
 from kubectl_upgrade.simulation.store import json_round_trip
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.list_page import reduce_to_shape
-
-T = TypeVar("T")
 
 # seconds for a request through the load balancer (the lab's median)
 _REQUEST = 0.02
@@ -70,7 +66,7 @@ class SimulatedApi:
             selected = self._cluster.store.select(at, labels, fields)
             return [self._show(at, obj) for obj in selected]
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

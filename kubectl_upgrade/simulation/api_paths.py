@@ -1,7 +1,5 @@
 """The API paths that are simulated, and what a path names."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """The actions that save and delete backups."""
 
-from __future__ import annotations
-
 import asyncio
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """One process of the tool. Its calls take time, can trigger faults, and are cancelled when it is killed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The simulated cluster: its nodes, its API objects, and how they affect each other."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from datetime import UTC, datetime, timedelta

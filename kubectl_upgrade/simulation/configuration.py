@@ -1,7 +1,5 @@
 """kubeadm's ClusterConfiguration, and the images that it leads to."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal
 

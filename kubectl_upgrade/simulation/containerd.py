@@ -1,7 +1,5 @@
 """A node's containerd, which is a package. The trial always passes, because no configuration is modeled."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError

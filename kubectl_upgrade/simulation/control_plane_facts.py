@@ -1,7 +1,5 @@
 """What the scripts in node/facts print about a control plane: etcd, API server, other components, their flags."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Simulates the Job and StatefulSet controllers of kube-controller-manager."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation import identity, objects
 from kubectl_upgrade.simulation.api_paths import PODS, STATEFUL_SETS
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -1,7 +1,5 @@
 """The documents that simulated trials report: files and ConfigMaps as they are, and as kubeadm will write them."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from dataclasses import replace

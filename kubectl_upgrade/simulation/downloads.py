@@ -1,7 +1,5 @@
 """The downloads directory of a rehearsal."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubectl_upgrade.model.download_index import DownloadedFile, DownloadIndex, VerifiedDownloads

@@ -1,7 +1,5 @@
 """What the scripts in node/facts print on a simulated node."""
 
-from __future__ import annotations
-
 import inspect
 import json
 from base64 import b64encode

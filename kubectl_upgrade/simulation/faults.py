@@ -1,15 +1,13 @@
 """The failures that can be injected into the simulation. Faults fire at calls of the World and phases of actions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, fields, replace
 from random import Random
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
-Moment: TypeAlias = Literal["before", "after"]
-Kind: TypeAlias = Literal[
+Moment = Literal["before", "after"]
+Kind = Literal[
     "ssh-cut",  # all ssh connections to the node are lost; with `seconds`, new ones fail for that long
     "api-unreachable",  # the call fails; with `seconds`, the API is unavailable for that long
     "node-reboot",

@@ -1,7 +1,5 @@
 """Simulates node/helper.sh, for upgrades and repairs: a node's fence, and the units that run its actions."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Sequence

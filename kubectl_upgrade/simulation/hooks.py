@@ -1,7 +1,5 @@
 """The operator's hooks in a simulation. None is run: each is recorded, and succeeds unless a fault says otherwise."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from kubectl_upgrade.model.errors import PlanError

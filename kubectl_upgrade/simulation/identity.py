@@ -1,7 +1,5 @@
 """Uids, keys, hashes and certificates that look real, but are derived from the given words, such as the seed."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import textwrap

@@ -1,7 +1,5 @@
 """Models the manual settings that a run keeps although kubeadm overwrites them: flags and CoreDNS's resources."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubectl_upgrade.simulation.action import Action

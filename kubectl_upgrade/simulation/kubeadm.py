@@ -1,7 +1,5 @@
 """Models `kubeadm upgrade` phase by phase, with durations from the lab for v1.34 to v1.36."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 

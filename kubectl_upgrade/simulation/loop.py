@@ -1,15 +1,11 @@
 """An asyncio loop with virtual time. The same seed always gives the same order of events."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 from collections import deque
-from collections.abc import Coroutine, Generator
+from collections.abc import Coroutine
 from random import Random
-from typing import Any, NoReturn, TypeVar
-
-T = TypeVar("T")
+from typing import Any, NoReturn
 
 # Seconds. A real sleep takes up to 1 ms longer than asked for: thousands of tiny ones would double a paced run's time.
 _SHORTEST_SLEEP = 0.02
@@ -19,7 +15,7 @@ class DeadlockError(RuntimeError):
     """Nothing can run and no timer is set: the run would wait forever."""
 
 
-def run(main: Coroutine[Any, Any, T], *, seed: int = 0, pace: float = 0) -> T:
+def run[T](main: Coroutine[Any, Any, T], *, seed: int = 0, pace: float = 0) -> T:
     """Run a coroutine to its end on a fresh loop.
 
     `pace` is the number of virtual seconds per real second; 0 runs as fast as possible.
@@ -60,17 +56,17 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         # asyncio's one turn of the loop; the stubs leave it out
         super()._run_once()  # type: ignore[misc]  # asyncio's type stubs leave it out
 
-    def _make_task(
-        self, loop: asyncio.AbstractEventLoop, coro: Coroutine[Any, Any, T] | Generator[Any, None, T], **options: Any
+    def _make_task[T](
+        self, loop: asyncio.AbstractEventLoop, coro: Coroutine[Any, Any, T], **options: Any
     ) -> asyncio.Task[T]:
         self._tasks_made += 1
         return _NumberedTask(self._tasks_made, coro, loop=loop, **options)
 
 
-class _NumberedTask(asyncio.Task[T]):
+class _NumberedTask[T](asyncio.Task[T]):
     """A task with a fixed hash. asyncio keeps tasks in sets, whose order would otherwise depend on memory addresses."""
 
-    def __init__(self, number: int, coro: Coroutine[Any, Any, T] | Generator[Any, None, T], **options: Any) -> None:
+    def __init__(self, number: int, coro: Coroutine[Any, Any, T], **options: Any) -> None:
         self._number = number
         super().__init__(coro, **options)
 

@@ -1,7 +1,5 @@
 """The simulated objects of Cluster API and machine-controller."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

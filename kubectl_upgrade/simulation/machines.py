@@ -1,7 +1,5 @@
 """Simulates the controllers of Cluster API and machine-controller, as far as MachineDeployments show their work."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Updates of a node's operating system, and its planned reboot."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubectl_upgrade.model.tagged_lines import Tag

@@ -1,12 +1,10 @@
 """A simulated node: what is on its disk, what runs, and what this tool has left there."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES
 from kubectl_upgrade.model.versions import Version
@@ -30,7 +28,7 @@ OS_UPDATES = (
 _KERNEL = re.compile(r"linux-image-([0-9]\S+) ")
 
 # the image, the hash, and the minor version that the component emulates
-Manifest: TypeAlias = tuple[str, str, str]
+type Manifest = tuple[str, str, str]
 
 
 @dataclass(slots=True, kw_only=True)

@@ -1,7 +1,5 @@
 """The Events that controllers record about a Node. They outlive the Node."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from kubectl_upgrade.simulation.api_paths import EVENTS

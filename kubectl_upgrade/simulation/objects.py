@@ -1,7 +1,5 @@
 """API objects of a kubeadm cluster, with the fields that the tool reads."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cache
 

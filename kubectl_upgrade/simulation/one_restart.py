@@ -1,7 +1,5 @@
 """Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Packages and images: what the repositories and the registry offer, and the actions that install them on a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.model.tagged_lines import Tag

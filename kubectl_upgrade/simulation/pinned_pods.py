@@ -1,7 +1,5 @@
 """Simulates kube-scheduler for a pod whose node affinity names one node, such as the test pod."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -1,7 +1,5 @@
 """Models lib/etcd-quorum.sh, the guard that actions run immediately before they stop their node's etcd member."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubectl_upgrade.model.quorum import survives_one_stop

@@ -1,7 +1,5 @@
 """What changes in each Kubernetes minor: kubeadm's default images, and kubelet flags that were removed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Nodes, kubelets and static pods that restart. Nodes may also lose their network, or leave the cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The actions of a rollback: they restore what a backup holds."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from kubectl_upgrade.model.versions import Version

@@ -1,7 +1,5 @@
 """Simulates the rollouts of Deployments and DaemonSets."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubectl_upgrade.simulation import objects

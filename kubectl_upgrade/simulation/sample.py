@@ -1,7 +1,5 @@
 """Creates simulated clusters: a sample, or the cluster that a plan was created for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from ipaddress import ip_address

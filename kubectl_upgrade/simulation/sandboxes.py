@@ -1,7 +1,5 @@
 """Simulates the sandbox that a kubelet creates for a new pod. That fails while the node's pod network is broken."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha256
 

@@ -1,15 +1,13 @@
 """Label and field selectors, as the API server reads them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.world import Json
 
-Test: TypeAlias = "Callable[[Mapping[str, str]], bool]"
+type Test = Callable[[Mapping[str, str]], bool]
 
 _KEY = r"(?P<key>[A-Za-z0-9][A-Za-z0-9._/-]*)"
 _EQUALITY = re.compile(rf"{_KEY}\s*(?P<op>!=|==|=)\s*(?P<value>[A-Za-z0-9._-]*)")

@@ -1,7 +1,5 @@
 """The nodes, as one client of the tool reaches them by ssh: facts, fences, and the units that run actions."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from hashlib import sha256

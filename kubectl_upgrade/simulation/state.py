@@ -1,7 +1,5 @@
 """An operator's state directory in memory. When its process is killed, it keeps what a real one would keep."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager

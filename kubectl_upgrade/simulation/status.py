@@ -1,7 +1,5 @@
 """Adds the status that objects have in the API. It is derived from nodes and pods."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import cast
 

@@ -1,7 +1,5 @@
 """API objects by path. They are stored as etcd does, with uids, resource versions, preconditions and merge patches."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from typing import Any, cast

@@ -3,8 +3,6 @@
 Without an outcome in their arguments, the actions are those of released versions, which started a static pod.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster

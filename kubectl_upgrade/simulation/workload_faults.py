@@ -1,7 +1,5 @@
 """Breaks the sample application shop/web, and repairs it as its owner would."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.simulation import objects

@@ -1,7 +1,5 @@
 """Simulates what moves pods: their controllers, evictions, and the scheduler."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError

@@ -1,7 +1,5 @@
 """The World of a simulated cluster. Start here: `simulated_world(sample())`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Every step by its name in the plan file. The steps of a module register themselves when it is imported here."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers its steps
     binaries,
     clean_up,

@@ -1,7 +1,5 @@
 """Reads and patches the target's Node and the kubeadm-config ConfigMap."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from kubectl_upgrade.facts.kubeadm_config import PATH

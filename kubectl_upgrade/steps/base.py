@@ -1,11 +1,9 @@
 """The base class of steps, and the context that the engine passes to them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, Protocol, TypeAlias, TypeVar, dataclass_transform, get_args
+from typing import ClassVar, Literal, Protocol, dataclass_transform, get_args
 
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
@@ -120,10 +118,10 @@ class StepContext:
         return self.target
 
 
-Work: TypeAlias = Literal["prepare", "kubeadm", "drain", "waits", "housekeeping", "rest"]
-Restarted: TypeAlias = Literal["etcd", "control-plane", "kubelet", "services", "machine"]
-Software: TypeAlias = Literal["none", "kubelet", "other"]
-Pinned: TypeAlias = Literal[
+Work = Literal["prepare", "kubeadm", "drain", "waits", "housekeeping", "rest"]
+Restarted = Literal["etcd", "control-plane", "kubelet", "services", "machine"]
+Software = Literal["none", "kubelet", "other"]
+Pinned = Literal[
     "apiserver",
     "controllerManager",
     "scheduler",
@@ -236,13 +234,12 @@ class Step:
         await context.act()
 
 
-S = TypeVar("S", bound=Step)
 REGISTERED: dict[str, type[Step]] = {}
 """every step by its name, once its module is imported; `kubectl_upgrade.steps.STEPS` has them all"""
 
 
 @dataclass_transform(frozen_default=True, kw_only_default=True, field_specifiers=(field,))
-def step(  # noqa: PLR0913 - one argument for each attribute of Step
+def step[S: Step](  # noqa: PLR0913 - one argument for each attribute of Step
     title: str,
     *,
     work: Work,

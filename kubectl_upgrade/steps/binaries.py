@@ -1,7 +1,5 @@
 """Steps that download and install packages and images, and test the new components before anything changes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated, Literal
 

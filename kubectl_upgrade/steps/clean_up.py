@@ -1,7 +1,5 @@
 """The step that frees disk space after a hop."""
 
-from __future__ import annotations
-
 from dataclasses import field
 
 from kubectl_upgrade.documents.codec import field_alias

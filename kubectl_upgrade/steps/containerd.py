@@ -1,7 +1,5 @@
 """Steps that move a node to another version of containerd."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 

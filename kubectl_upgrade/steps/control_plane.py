@@ -1,7 +1,5 @@
 """Steps that replace a control plane in one restart: its static pods and kubelet change together, or not at all."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine

@@ -1,7 +1,5 @@
 """Steps of a two-step upgrade: the new control planes emulate the previous minor until the operator continues."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
 from kubectl_upgrade.model.errors import StepError

@@ -1,7 +1,5 @@
 """Steps for etcd: its backup, its upgrade before a hop, and its downgrade in a rollback."""
 
-from __future__ import annotations
-
 from dataclasses import field
 
 from kubectl_upgrade.documents.codec import field_alias

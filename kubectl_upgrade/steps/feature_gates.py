@@ -1,7 +1,5 @@
 """Drops feature gates from kubeadm's ConfigMaps. A gate is written as in a plan: `kubelet/NodeSwap=true`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The step that replaces removed flags, and drops removed feature gates, in kubeadm's ConfigMaps."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Annotated
 

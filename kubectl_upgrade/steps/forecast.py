@@ -1,7 +1,5 @@
 """The step that forecasts drains. engine/handlers/forecast.py runs it, because it needs the whole plan."""
 
-from __future__ import annotations
-
 from dataclasses import field
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane

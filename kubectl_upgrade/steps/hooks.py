@@ -1,7 +1,5 @@
 """Steps that run the operator's own scripts around a drain or a hop, on the machine that runs `apply`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """Steps that run `kubeadm upgrade`, and that preserve the settings it would reset."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Annotated
 

@@ -7,8 +7,6 @@
 means that no kubelet is installed, and `held` in `changes` is the package manager's hold on Kubernetes packages.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from kubectl_upgrade.model.endpoint import host_and_port

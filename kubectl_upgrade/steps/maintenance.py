@@ -1,10 +1,8 @@
 """Steps for node maintenance: operating system updates and reboots."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.pods import is_ready, pod_name
@@ -31,7 +29,7 @@ from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.steps.try_pod import TEST_POD
 from kubectl_upgrade.world import Json
 
-Take: TypeAlias = Literal["security", "all"]
+Take = Literal["security", "all"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

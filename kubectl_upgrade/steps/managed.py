@@ -1,7 +1,5 @@
 """Steps that upgrade MachineDeployments and Clusters, whose controllers replace the nodes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.planned_machines import MachineDeployment

@@ -1,7 +1,5 @@
 """Reads and patches the target's MachineDeployment or Cluster, after verifying its uid."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubectl_upgrade.facts.admission import outcome_of

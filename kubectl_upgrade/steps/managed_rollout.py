@@ -1,7 +1,5 @@
 """Waits for the rollouts of a MachineDeployment or a topology, and reports what delays them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

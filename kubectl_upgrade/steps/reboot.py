@@ -1,10 +1,8 @@
 """The base class of steps that reboot their node."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ClusterConfiguration
@@ -15,7 +13,7 @@ from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import SHOWN, Action, Restarted, Step, StepContext
 from kubectl_upgrade.steps.targets import NodeTarget
 
-When: TypeAlias = Literal["needed", "always"]
+When = Literal["needed", "always"]
 # a storage driver takes some seconds to detach a volume
 _DETACHED_SECONDS = 120
 

@@ -3,8 +3,6 @@
 They are kept so that such a plan runs exactly as it was reviewed, and so that its run can be resumed or aborted.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 

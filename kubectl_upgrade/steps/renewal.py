@@ -1,7 +1,5 @@
 """Steps that regenerate a node's configuration or certificates without changing the Kubernetes version."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated
 

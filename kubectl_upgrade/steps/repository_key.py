@@ -1,7 +1,5 @@
 """The step that refreshes the signing key of a node's Kubernetes repository."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration

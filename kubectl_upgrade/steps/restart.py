@@ -1,7 +1,5 @@
 """What the steps that replace static pods in one restart have in common."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 
 from kubectl_upgrade.model.inventory import ControlPlane

@@ -1,7 +1,5 @@
 """Steps of a rollback, which restore files and objects from a control plane's backup."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane

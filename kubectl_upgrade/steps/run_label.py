@@ -1,7 +1,5 @@
 """Steps that label a node with the run ID, and remove that label."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.names import EPOCH_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.steps.api_objects import change_node, read_node
 from kubectl_upgrade.steps.base import Step, StepContext, step

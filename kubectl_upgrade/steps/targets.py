@@ -1,9 +1,6 @@
 """What a step works on: a node, the whole cluster, or an object whose controllers replace nodes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
@@ -63,8 +60,8 @@ class Managed(WholeCluster):
         return self.entry.uid
 
 
-NodeTarget: TypeAlias = ControlPlane | Worker
-Target: TypeAlias = ControlPlane | Worker | WholeCluster
+type NodeTarget = ControlPlane | Worker
+type Target = ControlPlane | Worker | WholeCluster
 
 
 def machine(target: NodeTarget) -> Machine:

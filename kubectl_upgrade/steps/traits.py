@@ -2,17 +2,14 @@
 that they also cover a step that is added later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import FromBackup
 
-Trait: TypeAlias = Callable[[Step], bool]
+type Trait = Callable[[Step], bool]
 
 
 def is_a(*kinds: type[Step]) -> Trait:

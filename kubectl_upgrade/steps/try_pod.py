@@ -1,7 +1,5 @@
 """Steps that run a test pod on a node before it returns to service."""
 
-from __future__ import annotations
-
 from dataclasses import field
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration

@@ -1,7 +1,5 @@
 """The step that uploads the files of a downloads directory to a node."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.types import Sha256
 from kubectl_upgrade.model.versions import Version

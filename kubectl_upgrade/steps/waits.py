@@ -1,7 +1,5 @@
 """Steps that wait until control planes, etcd, add-ons or a node are ready."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Failures that look unrelated one by one, but not together: several workloads, soon after one drain or reboot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS

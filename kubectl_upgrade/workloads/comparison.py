@@ -3,8 +3,6 @@
 It knows nothing about the run, the health gate's excuses or time limits. Boot IDs tell it which nodes have rebooted.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum, auto

@@ -1,7 +1,5 @@
 """The health of a cluster's workloads at one moment, and the baseline that later states are compared with."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

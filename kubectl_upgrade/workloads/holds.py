@@ -3,8 +3,6 @@
 The drain, the forecast and the checks all use these rules. Each of them supplies the facts in its own way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Tells the drains of a run which pods cannot move, from lists of Nodes and PersistentVolumes that they all share."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from math import inf

@@ -1,7 +1,5 @@
 """Reads Nodes, their devices and drivers, and APIServices as replicas, so that they are compared like pods."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL

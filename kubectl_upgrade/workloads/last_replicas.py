@@ -4,8 +4,6 @@ A drain claims all pods of its node at once, and a claimed pod no longer counts 
 waits for earlier ones, and two drains cannot wait for each other.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the labels that a node has lost, and that its former workloads still need."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import UNFINISHED
 from kubectl_upgrade.model.unknown import Unknown

@@ -1,7 +1,5 @@
 """What a node ran and offered before the run changed it, and what of that is not back yet."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

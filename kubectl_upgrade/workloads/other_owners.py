@@ -1,10 +1,8 @@
 """Asks Jobs and custom resources whether they still want the pods that they have lost."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -17,7 +15,7 @@ _NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
 # CloudNativePG has `instances`, and the Operator SDK's convention is `size`. A StrimziPodSet lists its `pods`
 _REPLICA_FIELDS = ("replicas", "instances", "size")
 
-JobState: TypeAlias = Literal["active", "ended", "failed", "unreadable"]
+type JobState = Literal["active", "ended", "failed", "unreadable"]
 
 
 class CustomOwner(NamedTuple):

@@ -1,7 +1,5 @@
 """Chooses the label selectors with which the pods of some workloads are listed, instead of their whole namespace."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ its instances is a `Replica`. Its `Owner` is its controller's desired state, and
 A list that RBAC forbids is None, and its kind is reported as `unread` instead of as unhealthy.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection, Container, Iterable, Mapping, Sequence
@@ -15,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 from operator import itemgetter
-from typing import Any, TypeVar
+from typing import Any
 
 from kubectl_upgrade.facts.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
@@ -62,7 +60,6 @@ from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.workloads.static_pods import StaticPodJudge
 from kubectl_upgrade.world import Json, Machine, World
 
-T = TypeVar("T")
 API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
 # v1 is served from Kubernetes v1.34. Before that, a cluster may have enabled a beta version
@@ -322,7 +319,7 @@ class HealthReader:
                 return await self._list(path, dra_driver, fields=fields)
         return ()
 
-    async def _list(
+    async def _list[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

@@ -1,7 +1,5 @@
 """Takes a snapshot of a cluster. What RBAC does not let us list is noted in the snapshot, and is no error."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections import Counter, defaultdict
@@ -10,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
 from math import inf
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.shapes import JobShape, NodeHealthShape, OwnerShape, SnapshotPodShape
@@ -56,8 +54,6 @@ from kubectl_upgrade.workloads.snapshot_jobs import CRON_JOB, Job, cron_job_stat
 from kubectl_upgrade.workloads.snapshot_pods import Pod, checksum, count_starting, read_pod
 from kubectl_upgrade.world import Json
 
-T = TypeVar("T")
-K = TypeVar("K")
 # how long a new Node and its DaemonSet pods may take to become Ready
 _JOIN_SECONDS = 300
 # after a boot, containers may crash until the node's network works
@@ -234,7 +230,9 @@ class _Reader:
             self.unread[DRA_DRIVER] = "you may not list resourceslices"
         return [*chain.from_iterable(csi), *(dra or ())]
 
-    async def _list(self, path: str, keep: Callable[[Json], T | None], shape: type[Any], *parts: str) -> tuple[T, ...]:
+    async def _list[T](
+        self, path: str, keep: Callable[[Json], T | None], shape: type[Any], *parts: str
+    ) -> tuple[T, ...]:
         """`parts`: what the snapshot lacks without this list."""
         try:
             return await self.health.world.cluster.list_mapped(path, keep, shape=shape)
@@ -354,7 +352,7 @@ def _nodes_of(instances: Iterable[Replica]) -> dict[Subject, frozenset[str]]:
     return _grouped((instance.workload, instance.node) for instance in instances if not instance.terminating)
 
 
-def _grouped(pairs: Iterable[tuple[K, T]]) -> dict[K, frozenset[T]]:
+def _grouped[K, T](pairs: Iterable[tuple[K, T]]) -> dict[K, frozenset[T]]:
     groups = defaultdict(set)
     for key, value in pairs:
         groups[key].add(value)

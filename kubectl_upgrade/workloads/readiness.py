@@ -4,8 +4,6 @@ Each pod is Ready for some periods, and a workload is down between those of all 
 counts for as long as it is Ready, because kube-proxy falls back on it. Times are in seconds since 1970, by our clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Compares the health of workloads with a baseline, and tells which losses the run answers for."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Container, Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Reads pods as replicas of workloads: their owner, whether they are Ready, and the desired number."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Reads the images that DaemonSets and Deployments run, to recognise add-ons however they were installed."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

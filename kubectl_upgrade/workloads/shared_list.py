@@ -1,16 +1,11 @@
 """Shares one expensive list between many callers, to reduce the load on the API server of a large cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection
-from typing import Generic, TypeVar
 
 from kubectl_upgrade.world import Clock
 
-T = TypeVar("T")
-K = TypeVar("K")
 # callers within this time share one list
 _SHARE_SECONDS = 1.0
 # list for at most a quarter of the time: the API server has other clients
@@ -21,7 +16,7 @@ _QUICK_SECONDS = 0.1
 _LONGEST_PAUSE = 60
 
 
-class SharedList(Generic[T]):
+class SharedList[T]:
     """Shares the result of `read` between callers. The list is never older than the call."""
 
     def __init__(self, clock: Clock, read: Callable[[], Awaitable[T]], every_seconds: float = _SHARE_SECONDS) -> None:
@@ -82,7 +77,7 @@ class SharedList(Generic[T]):
             self._open_list = None
 
 
-class SharedSelection(Generic[K, T]):
+class SharedSelection[K, T]:
     """A SharedList of only what its current callers ask for."""
 
     def __init__(

@@ -1,7 +1,5 @@
 """Finds Deployments with one replica, and decides whether a drain can start a second pod before the first one stops."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

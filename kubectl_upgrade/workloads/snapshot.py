@@ -1,14 +1,12 @@
 """What a cluster runs at one moment. A run takes one snapshot before its first change, and one at its end."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum, auto
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 # a kind, and `namespace/name` or a name
-Subject: TypeAlias = tuple[str, str]
+type Subject = tuple[str, str]
 
 # The parts of a snapshot that may be missing, apart from the kinds of its subjects.
 PODS = "pods"

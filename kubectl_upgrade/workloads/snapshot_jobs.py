@@ -1,7 +1,5 @@
 """Reads Jobs, and other pods that run to completion, for a snapshot: what has failed, and what has not started."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from math import inf

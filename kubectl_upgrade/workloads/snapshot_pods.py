@@ -1,7 +1,5 @@
 """Reads a pod for a snapshot: whether it is still starting, and when and how often its containers have exited."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 from zlib import crc32

@@ -4,8 +4,6 @@ Admission applies to mirror pods, but does not keep a static pod from running. P
 LimitRange can change its QoS class, after which the API server rejects every update of its status.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

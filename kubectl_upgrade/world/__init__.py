@@ -3,8 +3,6 @@
 All I/O is in coroutines, so that one event loop can run either the real world or the simulation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -12,14 +10,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, Literal, Protocol, TypeAlias, TypeVar
+from typing import Any, Literal, Protocol
 
 from kubectl_upgrade.model.download_index import DownloadedFile, VerifiedDownloads
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.redaction import redacted
 
-Json: TypeAlias = "dict[str, Any]"
-T = TypeVar("T")
+type Json = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +154,7 @@ class Cluster(Protocol):
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         """All items of a collection, page by page, filtered by label and field selectors."""
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

@@ -1,7 +1,5 @@
 """Errors for API requests that were rejected or got no response: what went wrong, and what to do about it."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl
@@ -76,7 +74,7 @@ def refusal(method: str, path: str, reply: Reply) -> ApiError:
         reason, message = str(status["reason"]), str(status["message"])
         if any(cause.get("field") == "metadata.uid" for cause in (status.get("details") or {}).get("causes") or ()):
             kind = ConflictError  # a patch with another uid: uids are immutable, so the server answers 422
-    except (ValueError, KeyError, TypeError, AttributeError):  # the page of a proxy or load balancer
+    except ValueError, KeyError, TypeError, AttributeError:  # the page of a proxy or load balancer
         reason, message = "", " ".join(reply.body[:300].decode(errors="replace").split())
     text = f"{method} {path}: {reply.status} {reason}: {message}"
     fix = _FIXES.get(reply.status, _BROKEN)

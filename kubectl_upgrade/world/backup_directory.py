@@ -1,7 +1,5 @@
 """The local directory for copies of the nodes' backups."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The retention of the local copies that `backups save` makes."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Builds the shell scripts that are piped to a node: one installs the bundle, the other runs facts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

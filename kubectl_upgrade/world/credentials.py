@@ -1,7 +1,5 @@
 """The credentials of the kubeconfig's user. They are read again or renewed during a long run."""
 
-from __future__ import annotations
-
 import os
 import time
 from base64 import b64decode, b64encode

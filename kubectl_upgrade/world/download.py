@@ -1,7 +1,5 @@
 """Saves a file that a node sends after the helper's answer."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from pathlib import Path

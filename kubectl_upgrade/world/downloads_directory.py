@@ -1,7 +1,5 @@
 """Reads and verifies the directory that `download` has filled. Modes and files outside its index do not matter."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """Runs the credential plugins in the kubeconfig's `exec` sections, as client-go does."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

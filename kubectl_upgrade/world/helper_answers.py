@@ -1,7 +1,5 @@
 """Parses the answers of helper.sh and probe.sh, and turns the helper's refusals into errors."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from typing import Literal, get_args

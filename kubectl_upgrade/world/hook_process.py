@@ -1,7 +1,5 @@
 """Runs a hook in its own session, and reads its output."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

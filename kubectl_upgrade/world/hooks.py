@@ -1,7 +1,5 @@
 """The operator's hooks: executable files in a local directory, each named after the point at which it runs."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import hashlib

@@ -1,7 +1,5 @@
 """Runs ssh on the operator's terminal, so that ssh asks about an unknown host key. We never write known_hosts."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

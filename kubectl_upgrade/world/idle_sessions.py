@@ -1,7 +1,5 @@
 """Keeps open ssh sessions for reuse."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from threading import Lock
 

@@ -1,7 +1,5 @@
 """A file of entries with checksums. An entry is on disk when `append` returns, and damage is always noticed."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Finds the API server and the user in kubeconfig files and kubectl's flags, following client-go's rules."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

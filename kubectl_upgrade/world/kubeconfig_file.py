@@ -1,19 +1,17 @@
 """Reads one kubeconfig file. Like client-go, it is strict: a number is not accepted as a string."""
 
-from __future__ import annotations
-
 import os
 from base64 import b64decode, b64encode
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import yaml
 
 from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, load_limited, read_limited
 from kubectl_upgrade.model.text import encoding_of
 
-Entry: TypeAlias = dict[str, Any]
+type Entry = dict[str, Any]
 
 
 KINDS = {"clusters": "cluster", "users": "user", "contexts": "context"}

@@ -1,7 +1,5 @@
 """Requests to the API server: one object, long lists page by page, and changes."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import json
@@ -15,7 +13,7 @@ from functools import partial
 from http import HTTPStatus
 from threading import Lock
 from time import perf_counter
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 from urllib.parse import quote, urlencode
 
 import urllib3
@@ -32,10 +30,9 @@ from kubectl_upgrade.world.list_page import ListPage, NoListError
 from kubectl_upgrade.world.pending import track_wait
 from kubectl_upgrade.world.transport import NO_ANSWER, connect, server_and_proxy
 
-T = TypeVar("T")
 _LOG = logging.getLogger(__name__)
-_Parse: TypeAlias = "Callable[[BaseHTTPResponse], Any]"
-_Keep: TypeAlias = "Callable[[Json], T | None]"
+type _Parse = Callable[[BaseHTTPResponse], Any]
+type _Keep[T] = Callable[[Json], T | None]
 
 # Items per page. From v1.31, the first page comes from the watch cache, so most lists should fit into it. Before v1.34,
 # later pages come from etcd, which holds each response in memory. They are as small as kubectl's.
@@ -83,7 +80,7 @@ class KubernetesCluster(Cluster):
             # the list expired between two pages: get all of it at once, as client-go's pager does
             return await self._pages(path, selectors, dict, lambda raw: raw)
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],
@@ -101,7 +98,7 @@ class KubernetesCluster(Cluster):
             # the list expired between two pages: start again, because all items must be from the same moment
             return tuple(await self._pages(path, query, shape, keep))
 
-    async def _pages(self, path: str, query: dict[str, str], shape: type[Any], keep: _Keep[T]) -> builtins.list[T]:
+    async def _pages[T](self, path: str, query: dict[str, str], shape: type[Any], keep: _Keep[T]) -> builtins.list[T]:
         """List all pages. `keep` handles one page in a thread while the server prepares the next."""
         kept: builtins.list[T] = []
         try:
@@ -119,7 +116,7 @@ class KubernetesCluster(Cluster):
         page: ListPage = reply.parsed
         return page
 
-    async def _apply(self, page: ListPage, keep: _Keep[T]) -> builtins.list[T]:
+    async def _apply[T](self, page: ListPage, keep: _Keep[T]) -> builtins.list[T]:
         def make() -> builtins.list[T]:
             return [made for made in map(keep, page) if made is not None]
 

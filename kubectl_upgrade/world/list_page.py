@@ -1,7 +1,5 @@
 """A page of an API list. It decodes one item at a time, and only the fields that are read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Asks a kubeadm binary on this machine for its images. That needs neither a cluster nor a network."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

@@ -5,8 +5,6 @@ one that changes the node, as a systemd *unit*. The *fence* is a file that names
 In every method, `doing` describes the request for error messages.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the pod in which this process runs, if there is one."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Checks whether a file or directory can be trusted to be the operator's own."""
 
-from __future__ import annotations
-
 import os
 
 _OTHERS_WRITE = 0o022

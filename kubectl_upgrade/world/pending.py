@@ -1,7 +1,5 @@
 """Tracks pending requests and retries, so that the command line can show what this process is waiting for."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Runs scripts on nodes over ssh. This is the only module that imports `sh`; its blocking calls run in threads."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Errors for failed ssh calls: what went wrong, and what to do about it."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -1,7 +1,5 @@
 """The options of every ssh call, and a configuration file that also applies to jump hosts."""
 
-from __future__ import annotations
-
 import os
 import stat
 import tempfile

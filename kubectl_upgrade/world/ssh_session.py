@@ -1,7 +1,5 @@
 """A persistent shell on a node that runs requests as root, one at a time. Output and run time are limited."""
 
-from __future__ import annotations
-
 import os
 import re
 import select

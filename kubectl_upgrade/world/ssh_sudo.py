@@ -1,7 +1,5 @@
 """Decides which nodes get the sudo password: only those whose sudo demands it, and none that has rejected it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Awaitable, Callable

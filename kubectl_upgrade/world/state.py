@@ -1,7 +1,5 @@
 """The state directory on the operator's machine. It has a lock for each cluster and a directory for each run."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import json

@@ -1,7 +1,5 @@
 """Lists, selects and removes the runs in the state directory. Reading them needs no lock."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Sequence

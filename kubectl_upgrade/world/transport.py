@@ -3,8 +3,6 @@
 Only this module imports the official client, `kubernetes`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import ssl

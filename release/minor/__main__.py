@@ -1,7 +1,5 @@
 """Draft the files that support a new Kubernetes minor: `make minor MINOR=1.38`. A person completes them."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

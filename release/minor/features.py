@@ -1,7 +1,5 @@
 """Extracts a release's flags, feature gates, admission plugins, APIs and minimum Linux kernel from its source."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes the Go modules from which the lab builds a minor: `tests/lab/minors/v1.N/{kubernetes,etcd}`."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from tempfile import TemporaryDirectory

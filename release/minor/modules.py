@@ -1,7 +1,5 @@
 """Downloads the source of Kubernetes releases as Go modules."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

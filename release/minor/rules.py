@@ -1,7 +1,5 @@
 """Drafts `kubectl_upgrade/rules/1.N.yaml`: what a minor has removed, and what it requires."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The source code of a Kubernetes release and of its etcd, with links to it."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """How the benchmarks measure and print figures."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

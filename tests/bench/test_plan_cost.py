@@ -1,7 +1,5 @@
 """The benchmark of `plan` counts requests without changing them, and reports medians."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Figures that compare upgrades by this tool, Ansible and the documented commands, computed from saved results."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import replace

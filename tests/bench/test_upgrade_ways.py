@@ -1,7 +1,5 @@
 """Parts of the upgrade benchmark that need no cluster."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """In the tests of this directory, a check fails if it reads or reports more than it declares."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.checks import CHECKS

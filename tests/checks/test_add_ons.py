@@ -1,7 +1,5 @@
 """Add-ons are compared with a table of what their projects support."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

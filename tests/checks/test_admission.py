@@ -1,7 +1,5 @@
 """Requests that admission refuses in a dry run are reported with the webhook's name and a fix."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The checks of a plan with a downloads directory. tests/engine/test_uploads.py runs them on a simulated cluster."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from dataclasses import replace

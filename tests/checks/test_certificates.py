@@ -1,7 +1,5 @@
 """Certificates that expire, or wait for an approval."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A rollback names what people have changed since the upgrade."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """kubeadm's configuration: whether an upgrade can use it, and which settings would be lost."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

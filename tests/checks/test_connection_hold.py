@@ -1,7 +1,5 @@
 """The check reports why a single control plane cannot hold connections."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.apiserver import ConnectionHold

@@ -1,7 +1,5 @@
 """Container runtimes, and the sockets at which kubeadm looks for them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

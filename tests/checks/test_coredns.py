@@ -1,7 +1,5 @@
 """Whether kubeadm can migrate the Corefile."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """What checks declare about themselves, and what is made of it: docs/reference/checks.md and `explain`."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from dataclasses import fields, replace

@@ -1,7 +1,5 @@
 """The check disk-room: one figure for everything that an upgrade will still write to a file system."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

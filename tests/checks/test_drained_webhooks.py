@@ -1,7 +1,5 @@
 """Which required webhooks a drain would take down, in simulated clusters."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.simulation.api_paths import NAMESPACES

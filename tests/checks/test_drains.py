@@ -1,7 +1,5 @@
 """What drains meet: pods, their volumes and budgets, and the nodes that take them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

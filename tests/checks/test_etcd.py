@@ -1,7 +1,5 @@
 """The health, versions and quota of etcd."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

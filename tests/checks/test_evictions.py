@@ -1,7 +1,5 @@
 """What evictions cost: unfinished work, a StatefulSet's majority, and a template that has never run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Problems of single machines that would break an upgrade."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

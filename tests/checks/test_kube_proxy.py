@@ -1,7 +1,5 @@
 """The check kube-proxy-mode: IPVS mode, a kube-proxy without a mode, and an edit that is not in effect yet."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

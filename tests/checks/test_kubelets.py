@@ -1,7 +1,5 @@
 """What a new kubelet finds on its node and does not start with."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

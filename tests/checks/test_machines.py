@@ -1,7 +1,5 @@
 """What about MachineDeployments blocks an upgrade, what is only reported, and who upgrades their control plane."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

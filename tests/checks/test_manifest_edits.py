@@ -1,7 +1,5 @@
 """Which manual edits of static pod manifests a plan keeps."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Static pod manifests, and the files that they need."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from dataclasses import replace
 from pathlib import Path

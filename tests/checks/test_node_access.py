@@ -1,7 +1,5 @@
 """Whether every node can be reached, and is the one that its Node describes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

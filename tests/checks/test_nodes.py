@@ -1,7 +1,5 @@
 """The state of nodes, and those that an upgrade leaves alone."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

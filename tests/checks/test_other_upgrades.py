@@ -1,7 +1,5 @@
 """Other upgrades, and what earlier runs have left."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

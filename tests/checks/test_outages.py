@@ -1,7 +1,5 @@
 """Which pods cannot move, and which workloads the drains take down for that reason."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.facts.nodes import node_object

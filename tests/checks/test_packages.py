@@ -1,7 +1,5 @@
 """Packages that nodes have, and packages and images that they can get."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Missing binaries, their access to files, and mounts with noexec."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

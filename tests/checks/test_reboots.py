@@ -1,7 +1,5 @@
 """Plans that reboot nodes, or update their operating system."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a reconfiguration changes on each node, and what nobody can change so."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Flags, feature gates, admission plugins and APIs that newer minors have removed, and their release notes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

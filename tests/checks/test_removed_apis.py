@@ -1,7 +1,5 @@
 """removed-apis names the clients of an API that the target removes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.api_writers import read_api_writers

@@ -1,7 +1,5 @@
 """The check of the repository's signing key."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.repository_key import SigningKey

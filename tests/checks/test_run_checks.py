@@ -1,7 +1,5 @@
 """Checks as a whole: a healthy cluster passes all of them, blockers have a fix, waivers reach only some."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

@@ -1,7 +1,5 @@
 """What people have set, and an upgrade by kubeadm would take away."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which Deployments `--surge` leaves alone, and why."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.api_paths import AUTOSCALERS, CLAIMS
 from tests.support.drains import add_budget, small

@@ -1,7 +1,5 @@
 """Which versions can be reached, and which components go together."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The virtual IP of the cluster's endpoint."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
 from tests.support import golden

@@ -1,7 +1,5 @@
 """Runs the program in this process, as a new Python process would need a second for its imports."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -1,7 +1,5 @@
 """The hook `after-apply` hears of every end of `apply`, and cannot change it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Backups on control planes are listed and deleted, and nobody loses a rollback without knowing it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

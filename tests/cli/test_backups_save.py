@@ -1,7 +1,5 @@
 """`backups save` is safe to run at any time, and its backups do not affect those of upgrades."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`check`, and the choice of a version by `check` and `plan`, on a simulated cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The program as a whole: exit codes, data on stdout, messages on stderr, and never a traceback."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

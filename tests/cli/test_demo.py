@@ -1,7 +1,5 @@
 """The demo leaves time to read the review, on a terminal and in the README's animation."""
 
-from __future__ import annotations
-
 import os
 import pty
 import re

@@ -1,7 +1,5 @@
 """`download` with real skopeo, a real registry, and an HTTPS server that redirects as the official ones do."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """What `download` reads besides the files that it copies: a release's image tags, and the repository's signing key."""
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 

@@ -1,7 +1,5 @@
 """`explain` for all checks and steps, for one of them, and for an unknown name."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Findings as people see them: equal ones in one line, the worst where it is seen without scrolling."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

@@ -1,7 +1,5 @@
 """Huge and endless files are refused by a process that has far less memory than they would need."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """kubectl's flags are parsed as kubectl's own parser (pflag) does."""
 
-from __future__ import annotations
-
 import pytest
 import typer
 from typer.testing import CliRunner

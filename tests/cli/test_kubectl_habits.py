@@ -1,7 +1,5 @@
 """Command lines that users of kubectl type at first."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

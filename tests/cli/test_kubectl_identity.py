@@ -1,7 +1,5 @@
 """With the same flags and kubeconfigs, kubectl and this tool have the same identity on a real API server."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Flags and settings of `plan` for updates and reboots."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

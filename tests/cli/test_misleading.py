@@ -1,7 +1,5 @@
 """Small things that misled people who met the tool for the first time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What one command suggests or accepts also works in the others."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shlex

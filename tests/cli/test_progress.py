@@ -1,7 +1,5 @@
 """Progress of a run on terminals of any size, in a log, and as events for programs."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

@@ -1,7 +1,5 @@
 """Commands for reviewers of plans: show, diff and validate; and the list of past runs."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A risky edit of a plan shows on the first screen of its review, in every format."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Secrets in any field of a kubeconfig or in the environment are neither printed nor saved."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Settings: flags override the environment, which overrides the file. Invalid values are refused."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`show --downloads` lists everything that a mirror needs."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

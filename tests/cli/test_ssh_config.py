@@ -1,7 +1,5 @@
 """`{context}` in the path of the ssh configuration."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`validate --strict` as a gate for pull requests."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Commands in messages can be pasted: they ask the cluster that this call has asked."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Summaries on the terminal: their length, the times of nodes, and the result."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A mistyped command line is never accepted silently with another meaning, and its error says what to type."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Text from files, nodes and the API cannot control the terminal, reveal secrets or become a command."""
 
-from __future__ import annotations
-
 from contextlib import redirect_stderr
 from io import StringIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Commands that wait say who does not answer, since when, and how long they will go on trying."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Flags of `plan` that control how workers are upgraded."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

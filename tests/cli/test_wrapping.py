@@ -1,7 +1,5 @@
 """Messages fit a terminal, and the commands in them can still be copied."""
 
-from __future__ import annotations
-
 import io
 from contextlib import redirect_stderr, redirect_stdout
 

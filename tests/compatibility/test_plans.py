@@ -47,18 +47,20 @@ def test_a_released_plan_can_be_applied(file):
 
 # the releases that did not have `validate --strict`
 BEFORE_STRICT = {"5705a85", "56b25c7", "947b15c", "45908930"}
+# warnings other than waivers that a plan already had at its release
+WARNED_AT_RELEASE = {"eb7128cc/plans/policy-upgrade.yaml": ["empty-soak/web"]}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", [one.name for one in RELEASES if one.name not in BEFORE_STRICT])
 def test_an_unedited_released_plan_gets_no_new_warning(release):
-    """`validate --strict` fails for any warning. Waivers are the only ones that these plans had at their release."""
-    files = [file for name, (file, _) in PLANS.items() if name.startswith(f"{release}/")]
+    """`validate --strict` fails for any warning."""
+    files = {name: file for name, (file, _) in PLANS.items() if name.startswith(f"{release}/")}
     assert files
-    for file in files:
+    for name, file in files.items():
         plan = validate(file.read_bytes(), str(file))
         found = warnings_of(plan, file.read_bytes(), date(2027, 1, 1))
-        assert [one.name for one in found if one.kind != "waiver"] == [], file
+        assert [one.name for one in found if one.kind != "waiver"] == WARNED_AT_RELEASE.get(name, []), file
 
 
 def test_released_repair_plans_are_valid_and_keep_their_digests():

@@ -1,7 +1,5 @@
 """Branches are statements: a conditional expression may choose a value, but may not hide control flow."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

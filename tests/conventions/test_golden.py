@@ -1,7 +1,5 @@
 """Golden files, tried on a small test file in a pytest of its own."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test files and conftest.py files are not libraries."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """tests/README.md describes every directory of tests."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Which tests get the user's home directory and proxy, tried in a pytest of its own."""
 
-from __future__ import annotations
-
 SAMPLE = """
 import os
 import pytest

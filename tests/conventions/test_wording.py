@@ -1,7 +1,5 @@
 """Rewording a message must not require a change to a test."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The documentation matches the code: generated pages, flags and output of commands."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

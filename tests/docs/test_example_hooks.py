@@ -1,7 +1,5 @@
 """Runs every example in docs/guides/hooks.md as a hook, with commands that succeed and with commands that fail."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """The production guide works as it is written. tests/e2e/test_production_guide.py follows it with a real scheduler."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 from zoneinfo import ZoneInfo

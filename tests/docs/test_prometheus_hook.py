@@ -1,7 +1,5 @@
 """Runs docs/samples/prometheus-hook.py as a hook, with a real Prometheus on loopback."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

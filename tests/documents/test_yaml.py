@@ -1,7 +1,5 @@
 """A harmless subset of YAML is read, and each error names line and column. Written texts mean the same everywhere."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

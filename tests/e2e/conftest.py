@@ -1,7 +1,5 @@
 """A cluster in the lab, and one upgrade of it that many tests examine."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -1,7 +1,5 @@
 """Follows docs/guides/air-gap.md. The lab's repository and registry run only during `download`."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A required webhook has to admit kube-proxy's token, and is itself reached through kube-proxy."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support import guard

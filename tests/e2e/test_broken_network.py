@@ -1,7 +1,5 @@
 """A run of reboots meets a required webhook, a broken flannel, and a node that can no longer pull images."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support import guard

@@ -1,7 +1,5 @@
 """A cluster with Cilium and CloudNativePG is upgraded and rebooted on the first try, and loses no row."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.applications import every_second

@@ -1,7 +1,5 @@
 """Clients wait while the only API server restarts, and no fault leaves them locked out."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Real nodes move from Debian's containerd to 2.3 and back."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A node recovers by itself when the installation of containerd fails or is interrupted."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Nodes that got containerd from a tarball move to 2.3."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

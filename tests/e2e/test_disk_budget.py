@@ -1,7 +1,5 @@
 """Nodes that lack their sandbox image, and then nodes whose disks are close to the kubelet's eviction threshold."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -3,8 +3,6 @@
 To record the output again, run this file with `--update-golden`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

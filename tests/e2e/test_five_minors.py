@@ -1,7 +1,5 @@
 """One plan upgrades a cluster through all releases that the lab downloads."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.upgrade import workload

@@ -1,7 +1,5 @@
 """The drain forecast beside what the real upgrade then does, on one cluster, with the least permissions."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """A hardened cluster has no false findings, and an upgrade changes none of its settings."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

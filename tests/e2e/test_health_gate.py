@@ -1,7 +1,5 @@
 """The health gate on real clusters: a CNI that stops working on upgraded workers, a rollout, and a single node."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

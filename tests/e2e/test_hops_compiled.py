@@ -1,7 +1,5 @@
 """The hops to v1.35 and v1.36, their rollbacks, and --no-drain. test_rollback_single.py has the hop to v1.37."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.hops import hop_cluster, hops_to, upgrade_and_roll_back

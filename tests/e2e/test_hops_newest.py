@@ -1,7 +1,5 @@
 """The hops to v1.38 and later, including release candidates, also with --no-drain, and their rollbacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.hops import hop_cluster, hops_to, upgrade_and_roll_back

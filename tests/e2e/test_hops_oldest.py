@@ -1,7 +1,5 @@
 """The hops to v1.30 and v1.31, which have no trial, and their rollbacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.hops import hops_to, upgrade_and_roll_back

@@ -1,7 +1,5 @@
 """Interrupted upgrades of 3 control planes and a worker, which are repaired, finished by hand or planned again."""
 
-from __future__ import annotations
-
 import fcntl
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A cluster whose nodes have only IPv6, also for ssh, packages and images. The tests run in this order."""
 
-from __future__ import annotations
-
 import json
 from contextlib import contextmanager
 from ipaddress import ip_address

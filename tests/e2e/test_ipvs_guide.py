@@ -3,8 +3,6 @@
 The control plane node is a container, whose kube-proxy stays in iptables mode; support/ipvs.py explains how.
 """
 
-from __future__ import annotations
-
 import shlex
 from contextlib import chdir
 

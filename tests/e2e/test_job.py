@@ -1,7 +1,5 @@
 """The documented Job runs in a one-node cluster and upgrades another. Its first pod is deleted halfway."""
 
-from __future__ import annotations
-
 import socket
 import sys
 from collections.abc import Callable, Iterator
@@ -155,7 +153,7 @@ def test_the_next_pod_finishes_what_a_deleted_one_started(lab: Lab, runner: Runn
         assert "Failed" not in phases, runner.finish("upgrade")
         try:
             socket.create_connection((lab.spec.node("cp1").address, API_PORT), timeout=2).close()
-        except (ConnectionRefusedError, TimeoutError):  # a held connection times out
+        except ConnectionRefusedError, TimeoutError:  # a held connection times out
             return ""
         return f"the old API server still listens; pods: {phases}"
 

@@ -1,7 +1,5 @@
 """The hop to v1.32 and its rollback add nothing and remove nothing, although kubeadm replaces the components."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

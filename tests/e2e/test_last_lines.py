@@ -4,8 +4,6 @@ One upgrade meets an API server that no longer reaches its kubelets, a canary wi
 loop. Its second worker gets an application from the hook in the manual.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

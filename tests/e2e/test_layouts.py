@@ -1,7 +1,5 @@
 """Clusters of other installers have no false findings, and an upgrade and its rollback change only what they should."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """etcd members fail before a control plane is rebooted or replaced, or while it restarts. The tests run in order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A single control plane node with 2 GiB of memory, which is kubeadm's minimum, and at times a nearly full disk."""
 
-from __future__ import annotations
-
 import time
 from contextlib import contextmanager
 

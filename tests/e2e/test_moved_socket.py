@@ -4,8 +4,6 @@ That is so from v1.34 to v1.33. Here v1.35 does as v1.33, because its feature ga
 CRI-O does: a kubelet that is not told the socket finds no runtime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`plan --no-drain` for the hops to v1.34 and v1.37. test_hops_compiled.py and test_hops_newest.py have the others."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster

@@ -1,7 +1,5 @@
 """An upgrade that also installs OS updates and containerd, reboots and runs hooks, with one drain per node."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

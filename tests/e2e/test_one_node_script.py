@@ -1,7 +1,5 @@
 """tools/one-node-test.sh creates, upgrades and rolls back a cluster on a bare node, with the lab's mirrors."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A control plane that does not come up after its restart puts itself back, without a client and without the API."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A drain that times out on another pod does not touch a database that cannot move."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.upgrade.workload import BUDGETS

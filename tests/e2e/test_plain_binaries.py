@@ -1,7 +1,5 @@
 """Upgrades nodes with plain binaries in /opt/bin. One new kubelet does not start and is rolled back first."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

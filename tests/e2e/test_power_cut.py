@@ -1,7 +1,5 @@
 """The only control plane loses power at each stage of its restart."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,13 +1,11 @@
 """`check` on a real cluster reports every fault while it exists, and nothing else."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 
@@ -129,7 +127,7 @@ class MissingFile:
         debs.publish(lab.place, Version.parse(TO), nothing)
 
 
-Fault: TypeAlias = NodeFault | AddedObject | PatchedObject | EditedConfigMap | MissingFile
+type Fault = NodeFault | AddedObject | PatchedObject | EditedConfigMap | MissingFile
 
 
 def _package(name: str, after: str) -> str:

@@ -1,7 +1,5 @@
 """The stage `prepare` finds problems before anything has changed. Then the plugin from krew upgrades the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Follows the production guide and its workflow. `pytest -s` prints how many pods the soak has exercised."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """Runs the actions that no default plan has, on one node. With `COLLECT_TRACES`, this yields their recordings."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Plans that are refused before anything changes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

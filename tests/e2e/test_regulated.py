@@ -1,7 +1,5 @@
 """A control plane with KMS, OIDC, audit and authorization webhooks and a LimitRange. The tests run in this order."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Upgrades and rolls back a cluster with plans as earlier releases wrote them."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from datetime import datetime

@@ -1,7 +1,5 @@
 """A cluster like a tutorial's is upgraded between two real releases, rolled back and repaired."""
 
-from __future__ import annotations
-
 import sys
 from itertools import pairwise
 

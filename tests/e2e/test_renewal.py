@@ -1,7 +1,5 @@
 """New settings and certificates on a real cluster of 3 control planes and a worker, without an upgrade."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """An upgrade does what was reviewed: the pools of its policy file, and the differences that `prepare` has printed."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -3,8 +3,6 @@
 An administrator has also edited the kubelet's files and admin.conf, in forms that their real parsers accept.
 """
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

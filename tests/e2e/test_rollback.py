@@ -1,7 +1,5 @@
 """Rolls back three control planes and a worker, with a downgrade of etcd."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster

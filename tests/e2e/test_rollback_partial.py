@@ -1,7 +1,5 @@
 """Rolls back three control planes, of which only two were upgraded."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster

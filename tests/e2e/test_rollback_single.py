@@ -1,7 +1,5 @@
 """Rolls back a single control plane and a worker on Debian 13. Each test leaves the old version behind."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster

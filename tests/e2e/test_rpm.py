@@ -1,7 +1,5 @@
 """Upgrades clusters whose nodes use dnf or zypper."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

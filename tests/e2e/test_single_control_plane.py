@@ -1,7 +1,5 @@
 """Upgrades one control plane and one worker without a load balancer, so the API is away at times."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shlex
@@ -151,7 +149,7 @@ def _api_is_away(lab: Lab, apply: Popen[str]) -> None:
         assert apply.poll() is None, apply.communicate()[1]
         try:
             code, _ = lab.api.ask("GET", "/readyz")
-        except (OSError, LabError):
+        except OSError, LabError:
             return ""
         return "the API server still answers" if code == HTTPStatus.OK else ""
 

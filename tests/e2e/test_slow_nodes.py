@@ -1,7 +1,5 @@
 """The hops to v1.29 and v1.33 on nodes that have half a core each, and the rollback of the second one."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """The disk of the first of three control plane nodes stalls during its trial, and again during the retry."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.support.background_client import in_background

@@ -1,7 +1,5 @@
 """A machine with cgroup v2, AppArmor and containerd 2 is upgraded and rebooted without a waiver."""
 
-from __future__ import annotations
-
 import pytest
 from ruamel.yaml import YAML
 

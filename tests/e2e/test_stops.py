@@ -1,7 +1,5 @@
 """Runs that must stop and say why, on one cluster of 1 control plane and 1 worker. The tests depend on their order."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from datetime import UTC, datetime

@@ -5,8 +5,6 @@ pauses and cleanups, but not what only the programs of the earlier minors do. Wi
 real changes, etcd's among them.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`plan --trial` finds settings with which the new version would not start, before anything changes."""
 
-from __future__ import annotations
-
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The backup and the trials of a control plane whose etcd is external, and whose binaries are not installed."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 
 import pytest

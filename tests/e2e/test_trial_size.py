@@ -3,8 +3,6 @@
 The tests share one cluster. A trial that has passed is not repeated, so the tests that end one come first.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 
 import pytest

@@ -1,7 +1,5 @@
 """Only one trial reads all objects, but a fault that only the last control plane node has still stops the run."""
 
-from __future__ import annotations
-
 import re
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """The test pod on a cluster of 1 control plane and 2 workers, whose CNI plugin breaks during a drain."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

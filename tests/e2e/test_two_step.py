@@ -1,7 +1,5 @@
 """Upgrades in two steps, of which the second one is applied or the first one rolled back."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

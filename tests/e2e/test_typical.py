@@ -1,7 +1,5 @@
 """A typical production cluster is upgraded and rolled back on the first try, while its applications keep running."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Examines the upgrade of 3 control planes and 3 workers behind a load balancer, which was disturbed several times."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """Control planes behind a virtual IP that a static pod of keepalived manages."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -4,8 +4,6 @@ kubeadm and the plugin see a cluster in IPVS mode, but only the worker runs it. 
 whose kube-proxy stays in iptables mode; support/ipvs.py explains how.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A closed window, a blocked drain and failures of workers, after the control plane has been upgraded."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """What an upgrade does to a single replica behind a Service, and who uses an API that the target removes."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading

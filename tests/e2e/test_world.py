@@ -1,7 +1,5 @@
 """The connections to nodes and the API server on a real cluster, with systemd, sudo, reboots and network failures."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

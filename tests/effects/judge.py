@@ -86,7 +86,7 @@ class Command:
     """the action, or other script in the plugin's directory, that it is part of; empty in an ssh session"""
     listed: Listed | None
     """None if nothing is known about the plan"""
-    head: "Command | None" = None
+    head: Command | None = None
     """the program that a script has started, and that is this command or has started it"""
     is_listed: bool = False
     ended: float = float("inf")

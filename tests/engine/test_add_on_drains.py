@@ -1,7 +1,5 @@
 """Drains with default options neither stop at common add-ons nor lose their work."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

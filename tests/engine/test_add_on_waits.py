@@ -1,7 +1,5 @@
 """A run waits as long as pods declare, and for nothing that cannot happen."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Plan and apply find webhooks and budgets that would block kubeadm or a drain, before anything changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError

@@ -1,7 +1,5 @@
 """`abort` says in which state it leaves the cluster, and names the commands that lead on from there."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

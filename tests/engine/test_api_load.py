@@ -1,7 +1,5 @@
 """A run asks little of the API server, and less if that is slow. Its gates and drains still see what they need."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Whole upgrades in which nothing goes wrong."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

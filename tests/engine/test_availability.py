@@ -1,7 +1,5 @@
 """Apply measures how available the API was, and removes the Lease that it wrote to."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from datetime import timedelta

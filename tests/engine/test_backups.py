@@ -1,7 +1,5 @@
 """Backups stay on the control planes, are copied to a folder on request, and do not count as begun work."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

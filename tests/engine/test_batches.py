@@ -1,7 +1,5 @@
 """Workers in batches: canary, soak time, pauses, checks between batches, tolerated failures, maintenance windows."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

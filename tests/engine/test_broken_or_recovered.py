@@ -1,7 +1,5 @@
 """The result of a run tells what is broken at its end from what has recovered, or is still starting."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import zlib

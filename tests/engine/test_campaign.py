@@ -1,7 +1,5 @@
 """`apply --campaign` is safe to repeat. Every apply here runs on a new machine, like a new pod of a Job."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Rollbacks of clusters that change after the plan was made, or that an interrupted run has left in between."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

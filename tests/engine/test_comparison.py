@@ -1,7 +1,5 @@
 """The result of a run says what is worse than before, whoever has caused it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import replace

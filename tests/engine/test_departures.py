@@ -1,7 +1,5 @@
 """A worker whose Node is deleted stops the run, unless there is evidence that the run has not broken it."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """The result says which workloads had no Ready pod, and for how long. A judge measures the same from outside."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A drain evicts the server of a required webhook: `plan` finds a deadlock, and a run that meets one has a way out."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError, UpgradeError

@@ -1,7 +1,5 @@
 """Drains that are blocked by budgets, slow pods and time limits: what is reported, and how the node is left."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Drift during a run: none while nobody interferes, and every changed value is named."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from collections.abc import Callable

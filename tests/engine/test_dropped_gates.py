@@ -1,7 +1,5 @@
 """A plan drops a feature gate in the hop that makes its value permanent, and a rollback restores it."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """A workload that no other node can run goes down last, and only if the drain can finish."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

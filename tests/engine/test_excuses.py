@@ -1,7 +1,5 @@
 """A loss needs evidence to be excused, and the summary and the report name every excuse."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

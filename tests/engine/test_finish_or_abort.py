@@ -1,7 +1,5 @@
 """Every run can be finished or aborted, whatever happens to its nodes, its lock or its plan file."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -2,8 +2,6 @@
 scripted.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, preflight

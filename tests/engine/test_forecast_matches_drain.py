@@ -1,7 +1,5 @@
 """The forecast and the drain get the same cases, and have to agree on what happens to the workload `shop/app`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.drains import add_budget, add_workload, notes, options, small

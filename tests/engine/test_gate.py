@@ -1,7 +1,5 @@
 """The checks right before a control plane or worker is touched: when they pass, wait and fail."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What `plan` and `check` ask of nodes, and how often."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

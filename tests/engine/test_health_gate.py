@@ -1,7 +1,5 @@
 """What served before a run has to serve before each next node and at its end; nothing else stops the run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A run ends only with proof that the kubelets still report, however late the node controller notices silent ones."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The operator's own scripts run around each drain: once, at their moment, and never a script that was not reviewed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The hooks before-hop and after-hop run once around each hop of an upgrade."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """An upgrade keeps manual edits of manifests, and they do not stand in the way of its rollback."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

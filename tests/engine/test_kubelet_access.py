@@ -1,7 +1,5 @@
 """An API server that reached the kubelets before a node was changed has to reach them afterwards."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A later hop does not start if it would leave a kubelet more than three minor versions behind."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

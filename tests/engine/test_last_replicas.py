@@ -1,7 +1,5 @@
 """A drain leaves a workload's last Ready replica alone, and evicts only what it found at the cordon."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.simulation import objects

@@ -1,7 +1,5 @@
 """Ended runs leave nothing on any node. What an unreachable node keeps is reported and can be removed."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

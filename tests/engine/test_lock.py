@@ -1,12 +1,10 @@
 """The lock in the cluster: what it records, who may take it and who may change it."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -21,7 +19,6 @@ from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Fence, Json
 from tests.support import golden
 
-T = TypeVar("T")
 RUN, OTHER = "0badcafe" * 4, "deadbeef" * 4
 PLAN = "sha256:" + "a" * 64
 
@@ -54,7 +51,7 @@ class ContestedApi(Cluster):
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         return await self.inner.list(path, labels=labels, fields=fields)
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

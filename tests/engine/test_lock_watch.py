@@ -1,7 +1,5 @@
 """When the checks of a new run still hold after it has taken the lock."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """MachineDeployments roll out last and one after another. Errors name what blocks a rollout."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

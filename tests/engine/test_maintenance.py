@@ -1,7 +1,5 @@
 """Updates of the operating system and reboots: each node once, in one drain, whatever interrupts the run."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A drain keeps a majority of a StatefulSet that has no PodDisruptionBudget, and `plan` names the ones at risk."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.simulation import objects

@@ -2,8 +2,6 @@
 of earlier releases, by kubeadm with a temporary image tag.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

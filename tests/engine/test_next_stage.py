@@ -1,7 +1,5 @@
 """Nodes that prepare during the previous stage, and the guards that must still treat them as unchanged."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

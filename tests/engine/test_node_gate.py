@@ -1,7 +1,5 @@
 """The run answers for the nodes and pods that it has touched, and for nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """One list of all Nodes is shared between callers, and is never older than the call."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

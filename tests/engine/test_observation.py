@@ -1,7 +1,5 @@
 """A run looks long enough, guards whatever serves, and waits for what is merely slow."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """A PodDisruptionBudget over the pods of a custom resource is its operator's signal, also without an owner."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins

@@ -1,7 +1,5 @@
 """The pods of Jobs and operators have to be replaced too, unless their owner no longer wants them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.simulation import objects

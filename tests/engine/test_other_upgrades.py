@@ -1,7 +1,5 @@
 """Runs that meet other people's work, or nodes that they have left cordoned themselves."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Missing RBAC rights are reported before anything changes. docs/samples/rbac.yaml grants exactly what is needed."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import Any

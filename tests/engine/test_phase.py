@@ -1,7 +1,5 @@
 """Gates, hooks, `status` and `abort` agree on how far a node has come, whether or not it has prepared ahead."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`prepare` does everything that changes nothing, days before the upgrade."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.operations.standalone_actions import FENCE
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

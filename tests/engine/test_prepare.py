@@ -1,7 +1,5 @@
 """Downloads come first and change nothing. A kubelet that does not stay up is rolled back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The next workers prepare while others are upgraded, and pass their gate only when it is their turn."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import accumulate
 

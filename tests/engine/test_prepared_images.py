@@ -1,7 +1,5 @@
 """Images that the kubelet has deleted since the stage `prepare` are pulled again before the node's drain."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.engine.run_state.run import Limits

@@ -1,7 +1,5 @@
 """An etcd member fails after the gate has let a control plane pass: the node itself refuses to stop its own."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """New settings and certificates for all nodes, while Kubernetes stays at its version."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

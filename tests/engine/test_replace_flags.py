@@ -1,7 +1,5 @@
 """A plan replaces removed flags in kubeadm-config with their successors, and a rollback reverts that."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

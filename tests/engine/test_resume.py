@@ -1,7 +1,5 @@
 """Runs that are killed, fail or meet changes, and how the next apply goes on."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable

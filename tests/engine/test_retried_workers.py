@@ -1,7 +1,5 @@
 """Workers that a run returns to: after a failure, by another operator, or after somebody else has changed them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

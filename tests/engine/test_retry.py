@@ -1,7 +1,5 @@
 """How long requests are repeated, and when a wait ends."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh, until

@@ -1,7 +1,5 @@
 """A rolled back upgrade leaves the cluster as it was before."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """wait-control-plane and wait-etcd observe a restarted control plane together."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Kubelet settings that leave less capacity for pods are rolled out to drained nodes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A single etcd member gets a patch release first only if it needs one, because each restart pauses the API."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """How long a run waits for an action on a slow node, and how often it restarts an interrupted one."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, replace
 from typing import cast

@@ -1,7 +1,5 @@
 """A node's facts are read one after the other. An action that ends meanwhile does not make the plan look stale."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

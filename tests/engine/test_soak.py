@@ -1,7 +1,5 @@
 """A soak says how many application pods it has exercised, and does not pass without one."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Stuck MachineDeployment rollouts are found without the journal, and while none of their Machines is a node."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import StepError

@@ -1,7 +1,5 @@
 """What `status` reports, and to whom."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

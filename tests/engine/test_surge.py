@@ -1,7 +1,5 @@
 """`--surge`: the replacement of a Deployment's only pod is available before that pod stops."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """`--surge` does not fail a run that would have passed without it: a pod whose restart fails is evicted."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

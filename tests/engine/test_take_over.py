@@ -1,7 +1,5 @@
 """Runs that go on from another state folder, with a lost one, without the API, or after an interrupted end."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from contextlib import suppress

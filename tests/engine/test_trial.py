@@ -1,7 +1,5 @@
 """`plan` starts the new programs on every node before anything changes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

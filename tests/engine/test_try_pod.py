@@ -1,7 +1,5 @@
 """A test pod on every upgraded worker has to do what it did before the run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Upgrades over two minors: undisturbed, stopped, aborted and planned again."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Upgrades in two steps: new programs first behave like the old minor, until a second apply makes them final."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

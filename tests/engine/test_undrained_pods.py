@@ -1,7 +1,5 @@
 """The result names the pods that were restarted or replaced on nodes whose kubelet was upgraded without a drain."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

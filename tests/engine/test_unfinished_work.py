@@ -1,7 +1,5 @@
 """A drain waits for pods whose work an eviction would lose."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.facts.controllers import read_controllers

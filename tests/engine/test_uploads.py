@@ -1,7 +1,5 @@
 """Plans and runs with a downloads directory, on a simulated cluster."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -2,8 +2,6 @@
 server. A control plane that is replaced in one restart needs no such thing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The control plane that holds the endpoint's virtual IP goes last."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

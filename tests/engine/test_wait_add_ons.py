@@ -1,7 +1,5 @@
 """How long apply waits for kube-proxy and CoreDNS, and which API requests that takes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When a control plane counts as up, by what its kubelet, its components and the API report."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Without a version, wait-node accepts only a Ready condition from the kubelet that runs now."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

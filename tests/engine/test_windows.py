@@ -1,7 +1,5 @@
 """A maintenance window holds the control planes of a hop until all of them fit, and never stops between two of them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Machines, nodes and clusters that are not the plan's are refused by name."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

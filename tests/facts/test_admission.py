@@ -1,7 +1,5 @@
 """Dry runs against admission: when they are made, which requests they send, and what the answers mean."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

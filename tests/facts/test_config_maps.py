@@ -1,7 +1,5 @@
 """kubeadm's ConfigMaps as single settings: what kubeadm or this tool writes there is none."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

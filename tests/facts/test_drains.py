@@ -1,7 +1,5 @@
 """Pods and disruption budgets as parsed from API objects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

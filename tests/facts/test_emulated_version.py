@@ -1,7 +1,5 @@
 """Adding and removing the argument emulated-version keeps the rest of ClusterConfiguration."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """Setting and removing etcd.local.imageTag preserves the rest of ClusterConfiguration."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

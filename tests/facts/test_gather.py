@@ -1,7 +1,5 @@
 """Gathers the facts of a whole cluster from a fake API and fake nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from hashlib import sha256
 from typing import cast

@@ -1,7 +1,5 @@
 """Pods and disruption budgets that drains would meet, gathered from a cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.apiserver import Admission

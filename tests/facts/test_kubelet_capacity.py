@@ -1,7 +1,5 @@
 """Which changes of a KubeletConfiguration can cost a node pods."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """MachineDeployments, their APIs, and which of them belong to this cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Recognises software that has to support the new version, such as network plugins, by its images."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns, read_unmanaged_add_ons

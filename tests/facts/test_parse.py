@@ -3,8 +3,6 @@
 A first line `exit N` is the script's exit code. `make golden` updates the expected facts.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Differences between installed and rendered manifests, and which values are never printed."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from typing import Any

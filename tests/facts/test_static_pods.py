@@ -1,7 +1,5 @@
 """The version of a static pod is that of its own container, whatever sidecars it has."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

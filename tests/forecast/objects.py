@@ -1,7 +1,5 @@
 """Creates Nodes and running pods in an API server that has neither kubelets nor controllers."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from http.client import HTTPSConnection

@@ -2,8 +2,6 @@
 cache, behind the node's own relay and helper.sh.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """The clusters in which `apply` may skip the forecast."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.facts.pods import MIRROR

@@ -1,7 +1,5 @@
 """Forecasts by a real kube-scheduler, through the node's relay."""
 
-from __future__ import annotations
-
 import gzip
 from contextlib import closing
 

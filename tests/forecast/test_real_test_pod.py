@@ -1,7 +1,5 @@
 """The test pod with real RBAC, admission and kube-scheduler, as the user of the sample roles. There are no kubelets."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 `python -m tests.hostile [--runs N] [--mutations N] [--seed N]`
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shutil

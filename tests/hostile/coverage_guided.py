@@ -3,8 +3,6 @@
 `python -m tests.hostile.coverage_guided -runs=N [CORPUS]`, with libFuzzer's own options.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 

@@ -1,7 +1,5 @@
 """Forbids this process to start processes and open sockets, with an audit hook (PEP 578), which cannot be removed."""
 
-from __future__ import annotations
-
 import sys
 
 # https://docs.python.org/3/library/audit_events.html

@@ -1,7 +1,5 @@
 """Real plans with a few structural changes, like those of a hostile pull request."""
 
-from __future__ import annotations
-
 import copy
 import json
 from functools import cache

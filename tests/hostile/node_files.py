@@ -1,7 +1,5 @@
 """Payloads in files that node facts read: as file names and as values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from tests.support.node.etcd_member import MANIFEST

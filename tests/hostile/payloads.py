@@ -1,7 +1,5 @@
 """Hostile texts for names, versions and addresses. Each would create a canary file or mislead a reader."""
 
-from __future__ import annotations
-
 from itertools import product
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reads hostile plans as `show` does, and checks that a refusal is helpful."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.cli.commands.show import review_text
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked

@@ -1,7 +1,5 @@
 """Every payload in every text field of a plan, a fixed corpus, and a small share of `make fuzz`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """No payload becomes markup, a link or a command in a report or pull request comment."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

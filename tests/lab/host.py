@@ -24,7 +24,7 @@ class Done:
     out: str
     err: str
 
-    def check(self) -> "Done":
+    def check(self) -> Done:
         """Return the result if the exit code is zero, and raise an error otherwise."""
         if self.code:
             tail = "\n".join((self.out + self.err).splitlines()[-TAIL_LINES:])

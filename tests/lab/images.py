@@ -9,7 +9,7 @@ import tarfile
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from tests.lab.cache import Cache
 from tests.lab.host import run
@@ -58,7 +58,7 @@ class Directory(NamedTuple):
 
 
 # a plain path is an executable file
-Entry: TypeAlias = Path | File | Link | Directory
+type Entry = Path | File | Link | Directory
 
 
 class Base(NamedTuple):

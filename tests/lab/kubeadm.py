@@ -25,7 +25,7 @@ class Secrets:
     certificate_key: str
 
     @classmethod
-    def new(cls) -> "Secrets":
+    def new(cls) -> Secrets:
         """Create random secrets."""
         return cls(f"{secrets.token_hex(3)}.{secrets.token_hex(8)}", secrets.token_hex(32))
 

@@ -9,7 +9,6 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from tests.lab import (
     authority,
@@ -55,7 +54,6 @@ READY_LIMIT = 180
 NODES = "/api/v1/nodes"
 SYSTEM_PODS = "/api/v1/namespaces/kube-system/pods"
 LASTING_PODS = "/api/v1/pods?fieldSelector=spec.restartPolicy%3DAlways"
-T = TypeVar("T")
 
 
 class Lab:
@@ -70,7 +68,7 @@ class Lab:
         self.ssh = Ssh(self.place)
 
     @classmethod
-    def current(cls, place: Place | None = None) -> "Lab":
+    def current(cls, place: Place | None = None) -> Lab:
         """The running lab."""
         where = place or Place.default()
         if not where.spec.is_file():
@@ -307,7 +305,7 @@ class Lab:
             self._each(lambda node: machine.start(self.place, self.spec, node))
         self.wait_ready()
 
-    def _each(self, do: Callable[[Node], T]) -> list[T]:
+    def _each[T](self, do: Callable[[Node], T]) -> list[T]:
         with ThreadPoolExecutor(max_workers=len(self.nodes)) as pool:
             return list(pool.map(do, self.nodes))
 

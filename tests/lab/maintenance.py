@@ -113,5 +113,5 @@ def _runs(lab: Lab, node: str) -> bool:
     try:
         pid = json.loads(state.read_text())["init_process_pid"]
         return (Path("/proc") / str(pid) / "stat").read_text().rpartition(") ")[2][0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False

@@ -14,7 +14,7 @@ class Place:
     root: Path
 
     @classmethod
-    def default(cls) -> "Place":
+    def default(cls) -> Place:
         """The directory in $UPGRADE_CP_LAB, or the usual one, as a real path, since runc refuses links."""
         return cls(Path(environ.get("UPGRADE_CP_LAB", DEFAULT)).resolve())
 

@@ -247,7 +247,7 @@ class Spec:
         return json.dumps(fields, indent=1)
 
     @classmethod
-    def from_json(cls, text: str) -> "Spec":
+    def from_json(cls, text: str) -> Spec:
         """The spec that `to_json` has written."""
         fields: dict[str, Any] = json.loads(text)
         version, also = Version.parse(fields.pop("version")), fields.pop("also")

@@ -15,7 +15,7 @@ class Version:
     patch: int
 
     @classmethod
-    def parse(cls, text: str) -> "Version":
+    def parse(cls, text: str) -> Version:
         """Parse v1.34.4 or 1.34.4."""
         found = WRITTEN.fullmatch(text)
         if not found:

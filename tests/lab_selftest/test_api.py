@@ -1,16 +1,13 @@
 """The lab's API client repeats requests that a cluster under upgrade has lost, but no refused ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 import pytest
 
 from tests.lab.api import insist
 from tests.lab.errors import LabError, TimedOutError
 
-Outcome: TypeAlias = "Exception | tuple[int, str]"
+type Outcome = Exception | tuple[int, str]
 LOST = ConnectionResetError("reset")
 
 

@@ -1,7 +1,5 @@
 """Upgrades MachineDeployments with the real controllers of Cluster API and machine-controller."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Endpoints as users and kubeadm write them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.endpoint import host_and_port, is_one_of, join_host_port

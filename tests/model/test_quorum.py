@@ -1,7 +1,5 @@
 """An etcd member without proof of its health counts as unhealthy."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which states of pods, as the API shows them, count as a regression."""
 
-from __future__ import annotations
-
 import zlib
 from base64 import b64encode
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Types of single values, and how invisible characters are shown."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, get_args
 

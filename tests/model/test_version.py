@@ -1,7 +1,5 @@
 """Versions are ordered as in semver, and anything else is refused."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.etcd import etcd_version

@@ -1,7 +1,5 @@
 """When a maintenance window is open, and when it opens next."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

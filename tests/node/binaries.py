@@ -1,7 +1,5 @@
 """Nodes with Kubernetes as plain binaries, and a download server for them. The programs are small scripts."""
 
-from __future__ import annotations
-
 import hashlib
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """Fixtures: private copies of this machine, with a repository of made-up packages."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path

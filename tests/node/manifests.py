@@ -1,7 +1,5 @@
 """Static pods and their manifests for the tests of node scripts."""
 
-from __future__ import annotations
-
 STATIC_POD_UID = "0123456789abcdef" * 2
 
 

@@ -1,7 +1,5 @@
 """Runs the node tests on other operating systems: `python -m tests.node.matrix [--quick | SYSTEM…]`. Needs root."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

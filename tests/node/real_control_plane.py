@@ -1,7 +1,5 @@
 """A real etcd and API server from kubeadm's manifests, on which the trial's actions run. Only images are stand-ins."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Real etcd members on a test machine, from the lab's builds."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

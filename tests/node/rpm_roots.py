@@ -1,7 +1,5 @@
 """Copies of this Debian machine that use rpm, with a real dnf or zypper and a signed repository for each minor."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import shutil

@@ -1,7 +1,5 @@
 """The operating systems that the node tests can run on. `UPGRADE_CP_SYSTEM` names one; the default is this machine."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import platform

@@ -1,7 +1,5 @@
 """The action apt-fetch-packages with a real apt, installation without a repository, and the rollback."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support import golden

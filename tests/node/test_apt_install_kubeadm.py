@@ -1,7 +1,5 @@
 """The action apt-install-kubeadm with a real apt and dpkg."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """The action apt-install-kubelet with a real apt and dpkg. Its kubelets are scripts that know the real flags."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.kubelet_unit import DROP_IN, EXTRA, FILES, FLAGS, KUBELET, SYSTEMCTL, UNIT

@@ -1,7 +1,5 @@
 """apt sources that differ only in their minor, as tutorials and Ansible's apt_repository leave them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.packages import Packages

@@ -1,7 +1,5 @@
 """Finding the apt source that serves Kubernetes, and switching it to another minor."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade import node

@@ -1,7 +1,5 @@
 """A backup contains the encryption configuration and the other files that manifests name, or says what it lacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.tagged_lines import Tag

@@ -1,7 +1,5 @@
 """The action backup-etcd, with a real etcd if the lab has built one, and otherwise with a stand-in."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

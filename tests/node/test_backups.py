@@ -1,7 +1,5 @@
 """Backups on a node: what the fact says of them, whatever lies there, and how they are deleted."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.compatibility.samples import RELEASES

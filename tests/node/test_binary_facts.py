@@ -1,7 +1,5 @@
 """Facts of nodes with plain binaries, and the versions that they can download."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Actions for plain binaries: download from a real server, verification, replacement and rollback."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

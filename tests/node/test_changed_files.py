@@ -1,7 +1,5 @@
 """The fact `changed-files`, by the real dpkg."""
 
-from __future__ import annotations
-
 from tests.support.node.machine import Machine
 
 UNIT = "lib/systemd/system/kubelet.service.d/10-kubeadm.conf"

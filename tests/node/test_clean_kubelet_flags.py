@@ -1,7 +1,5 @@
 """The action that cleans kubeadm-flags.env, as the kubeadm of a skipped minor would have done."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.machine import KEEP, Machine, Result

@@ -1,7 +1,5 @@
 """How a node finds the processes of its static pods, and notices that one crash-loops."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.manifests import STATIC_POD_UID, in_container, manifest

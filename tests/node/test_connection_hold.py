@@ -1,7 +1,5 @@
 """The rules that hold connections, with the real nft and iptables in network namespaces."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

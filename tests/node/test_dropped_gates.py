@@ -1,7 +1,5 @@
 """Removed feature gates are left out of a node's new files, with the real kubeadm and components."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Manual edits of a kubelet's files survive the real kubeadm."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Undoing an exchange, in temporary directories."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

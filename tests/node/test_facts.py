@@ -1,7 +1,5 @@
 """Fact scripts run by dash on healthy, broken and unusual nodes, and the tool's parsers."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """curl and tar try the paths that steps pass to them. Running them as another user stands in for a security profile."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.manifests import manifest

@@ -1,7 +1,5 @@
 """The fact `flags`: configured flags, feature gates and where each comes from."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade import node

@@ -1,7 +1,5 @@
 """Free disk space ends at the kubelet's eviction threshold."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The fact `identity`: which cluster and Node object a machine belongs to, by its certificates."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.certificates import Identity

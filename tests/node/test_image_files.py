@@ -1,7 +1,5 @@
 """The files of images in CRI-O's store, which the library that CRI-O uses has written."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

@@ -1,7 +1,5 @@
 """The fact `images`: which images a node can pull, according to a registry that is a real HTTP server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer

@@ -1,7 +1,5 @@
 """Processes of pods or users that pretend to be programs of the node."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """The action of the step keep-dns-resources, which plans of earlier releases have, with a real API server."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.api_objects import APPS, Node, node, url

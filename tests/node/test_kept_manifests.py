@@ -1,7 +1,5 @@
 """Manual edits of manifests survive an upgrade, with the real kubeadm of each release that the lab has built."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The fact `system` reports the mode of the running kube-proxy."""
 
-from __future__ import annotations
-
 import pytest
 
 KUBE_PROXY = """

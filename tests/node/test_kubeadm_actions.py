@@ -1,7 +1,5 @@
 """The actions kubeadm-apply and kubeadm-node: how they call kubeadm, and how they end."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

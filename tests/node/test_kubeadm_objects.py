@@ -1,7 +1,5 @@
 """A real kubeadm writes its objects to a real API server, people change their settings, and a plan keeps these."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

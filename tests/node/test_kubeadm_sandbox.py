@@ -1,7 +1,5 @@
 """The real kubeadm gets the node's answers from systemctl while it works on a copy of the node's files."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.kubeadm_worker import ACTION, COPY, SYSTEMCTL, node, objects

@@ -1,7 +1,5 @@
 """API requests from a node with the users of its kubeconfigs, sent by the real curl."""
 
-from __future__ import annotations
-
 import base64
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """Scripts read the files and flags that the kubelet reads, whichever installer wrote its unit."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.configuration import Difference

@@ -1,7 +1,5 @@
 """Eviction thresholds are read as the kubelet reads them (cmd/kubelet/app/server.go, pkg/kubelet/eviction)."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.machine import Machine

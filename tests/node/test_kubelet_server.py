@@ -1,7 +1,5 @@
 """The actions that switch the kubelet to the cluster's endpoint and back, with stand-ins for all programs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """`show --downloads` lists the same images as the real kubeadm."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

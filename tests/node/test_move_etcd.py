@@ -1,7 +1,5 @@
 """The action move-etcd, which lets kubeadm replace only etcd. kubeadm is a stand-in."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.manifests import manifest

@@ -1,7 +1,5 @@
 """What a boot changes about names. The files are laid out as cloud-init and NetworkManager write them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.system import LostName

@@ -1,7 +1,5 @@
 """The fact `offers`: which versions a node's repositories have. Asking a real apt changes nothing on the node."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 

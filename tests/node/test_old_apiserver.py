@@ -1,7 +1,5 @@
 """While kubeadm replaces a control plane, the old API server is told to end if it waits for its watches."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """backup-etcd with an ID: how its backups are marked, and which ones it deletes."""
 
-from __future__ import annotations
-
 from tests.node.manifests import manifest
 from tests.support import golden
 from tests.support.node.etcd_backup import etcd, node, says

@@ -1,7 +1,5 @@
 """Local settings of a node's kubelet, and files that differ from kubeadm-config."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question

@@ -1,7 +1,5 @@
 """Every package family names actions that exist."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade import node

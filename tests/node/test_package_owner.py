@@ -1,7 +1,5 @@
 """Binaries that belong to a distribution's own packages are never overwritten. dpkg and rpm are real."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.binaries import install_binaries, publish, text

@@ -1,7 +1,5 @@
 """Shell payloads in names and contents of a node's files are never executed by facts."""
 
-from __future__ import annotations
-
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.facts import ManifestFiles

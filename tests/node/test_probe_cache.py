@@ -1,7 +1,5 @@
 """The facts of one probe share results, and leave nothing on the node."""
 
-from __future__ import annotations
-
 import base64
 from shlex import quote
 

@@ -1,7 +1,5 @@
 """The action pull-images: which images it pulls, and with which client. kubeadm and the clients are stand-ins."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.tagged_lines import Tag

@@ -1,7 +1,5 @@
 """Every action that can stop the node's etcd member checks the quorum first. etcd and systemd are stand-ins."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The fact `rendered`: compares manifests with those that a real kubeadm, built by the lab, would write."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The action renew-files, with stand-ins for systemd and kubelets, and with the real kubeadm that the lab has built."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """The actions prepare-kubelet and replace-kubelet, with stand-ins for kubeadm, kubelets and systemd."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """An expiring key of the Kubernetes repository, with real apt and keys that gpg made. The node itself has no gpg."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys

@@ -1,7 +1,5 @@
 """A slow node gets its answer, and a repository that does not respond is asked only once."""
 
-from __future__ import annotations
-
 import socket
 
 from kubectl_upgrade import node as scripts

@@ -1,7 +1,5 @@
 """Sources without a minor in their URL: the retired Kubernetes repositories, and mirrors that have all minors."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.checks.base import Finding, Level

@@ -1,7 +1,5 @@
 """The action restart-kubelet and the fact `kubelet`, with stand-ins for systemd and the kubelet's health endpoint."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

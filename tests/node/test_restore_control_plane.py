@@ -1,7 +1,5 @@
 """Restoring a control plane from a backup: what stops it before anything changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.manifests import manifest

@@ -1,7 +1,5 @@
 """The action restore-objects, with a real API server from which people have removed things since the backup."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.api_objects import APPS, BACKUP, CONFIG_MAPS, CORE, CURL, FOLDER, SAVE, node, url, workload

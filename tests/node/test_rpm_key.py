@@ -1,7 +1,5 @@
 """An expired or replaced key of the Kubernetes repository, with the real dnf and zypper."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

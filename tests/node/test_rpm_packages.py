@@ -1,7 +1,5 @@
 """The actions for dnf and zypper with the real package managers."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

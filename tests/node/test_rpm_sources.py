@@ -1,7 +1,5 @@
 """Finding the .repo file that serves Kubernetes, switching it to another minor, and package excludes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support import golden

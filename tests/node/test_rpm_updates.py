@@ -1,7 +1,5 @@
 """Updates of the operating system with the real dnf and zypper."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.packages import Update, Updates

@@ -1,7 +1,5 @@
 """Every script for nodes is valid shell and part of the package."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

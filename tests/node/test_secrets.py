@@ -1,7 +1,5 @@
 """Facts and actions print no secrets from a node's files."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade import node

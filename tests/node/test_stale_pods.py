@@ -1,7 +1,5 @@
 """Static pods that mount a renewed file are restarted. Containers are processes with mounts like the kubelet's."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.node.machine import KEEP, Machine

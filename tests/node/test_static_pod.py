@@ -1,7 +1,5 @@
 """The reader and the writer of static pod manifests on a node, compared with a real YAML parser."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """A real sudo with the rule that `bundle` prints allows everything that the tool does, and nothing else."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

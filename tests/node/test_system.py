@@ -1,7 +1,5 @@
 """The fact `system` on a machine with real dpkg, locks and processes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.model.names import PREPARE_RUN_ID

@@ -1,7 +1,5 @@
 """The reader and the writer of environment files on nodes, compared with systemd's own functions."""
 
-from __future__ import annotations
-
 import ctypes
 from itertools import count, takewhile
 from pathlib import Path

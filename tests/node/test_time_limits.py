@@ -1,7 +1,5 @@
 """Time limits on a node follow its measured slowness."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from base64 import b64decode

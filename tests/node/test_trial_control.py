@@ -1,7 +1,5 @@
 """A failed trial is skipped only if the running version fails alike, for something that only the trial lacks."""
 
-from __future__ import annotations
-
 import json
 from contextlib import contextmanager
 

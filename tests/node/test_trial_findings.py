@@ -1,7 +1,5 @@
 """Where a trial says that the setting stands which a program refuses."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support import golden

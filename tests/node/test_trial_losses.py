@@ -1,7 +1,5 @@
 """What an earlier API server would lose, asked of a real one. The earlier one is the same, but hides a field."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

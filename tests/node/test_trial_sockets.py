@@ -1,7 +1,5 @@
 """Which of the node's Unix sockets a trial's API server can connect to."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.manifests import manifest

@@ -1,7 +1,5 @@
 """A trial passes without its audit and authorization webhooks, and still validates their settings."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """The trial of a control plane on a node that cannot make it. Real trials are in tests/e2e/test_trial.py."""
 
-from __future__ import annotations
-
 from tests.support import golden
 from tests.support.node.machine import KEEP
 

@@ -3,8 +3,6 @@
 The pod is a real process in a network namespace of its own. tests/e2e/test_try_pod.py has the real kubelet.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.try_pod import PodBaseline, PodTest

@@ -1,7 +1,5 @@
 """Actions on control planes for upgrades in two steps, with stand-ins for kubeadm and the API server."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

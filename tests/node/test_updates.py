@@ -1,7 +1,5 @@
 """Updates of the operating system with a real apt, and the reboot after them."""
 
-from __future__ import annotations
-
 import hashlib
 import signal
 import subprocess

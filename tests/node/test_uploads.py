@@ -1,7 +1,5 @@
 """Real package managers and containerd install what `download` has copied, after their own sources are gone."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

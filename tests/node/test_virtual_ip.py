@@ -1,7 +1,5 @@
 """Moving the endpoint's virtual IP away, and resuming its manager. The network and systemd are stand-ins."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.endpoint import EndpointSeen

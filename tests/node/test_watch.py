@@ -1,7 +1,5 @@
 """The node kills a trial, a forecast or a backup that hurts it. Real ones are in tests/e2e/test_trial_size.py."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The YAML reader of nodes, compared with Kubernetes' own parser in the real kubectl."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess
@@ -174,7 +172,7 @@ def test_a_kubeconfig_is_read_as_kubectl_reads_it(tmp_path):
 @pytest.mark.parametrize("edit", ["with_server $file https://[fd00::1]:443", "with_client_certificate $file /new.pem"])
 def test_an_edit_of_a_kubeconfig_changes_only_the_current_context(tmp_path, edit):
     kubeconfigs = [_kubeconfig(random) for random in seeded(30)]
-    texts = list(map(spelled, kubeconfigs, seeded(30)))
+    texts = list(map(spelled, kubeconfigs, seeded(30), strict=False))
     for wanted, text, edited in zip(kubeconfigs, texts, _read_by_node(texts, tmp_path, f"set -f; {edit}"), strict=True):
         cluster, user = _current(wanted)
         if "server" in edit:

@@ -1,7 +1,5 @@
 """krew and its manifest validator, built from the module in krew/ by `python -m tests.packaging.real_krew`."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The archive's entry point finds CA certificates on another distribution than that of its build machine."""
 
-from __future__ import annotations
-
 import ssl
 import subprocess
 import sys

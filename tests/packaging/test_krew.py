@@ -1,7 +1,5 @@
 """The archive and the manifest, which real krew validates and installs."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 It runs in a chroot without a network that has only a shell and `id`, so a refusal that fails can do no damage.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

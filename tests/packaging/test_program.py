@@ -1,7 +1,5 @@
 """The released program: its build is reproducible, it needs no Python, and krew installs it."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

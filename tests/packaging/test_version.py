@@ -1,7 +1,5 @@
 """The version names the commit of this project's code, and never that of another repository."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The wheel is complete and works without the checkout."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import sysconfig

@@ -1,7 +1,5 @@
 """Two sample plans, and random plans generated from the types."""
 
-from __future__ import annotations
-
 from dataclasses import is_dataclass
 from ipaddress import IPv4Address
 from pathlib import Path

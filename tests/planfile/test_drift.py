@@ -1,7 +1,5 @@
 """Drift of single facts, and which drift a run's progress explains. No engine runs here."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

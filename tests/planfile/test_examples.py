@@ -1,7 +1,5 @@
 """The example plans are valid, safe and formatted as the tool writes them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from time import process_time

@@ -1,7 +1,5 @@
 """Validation refuses a plan that somebody has made unsafe, and names the line."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """MachineDeployments in a plan: what is allowed, and how later changes are recognised."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

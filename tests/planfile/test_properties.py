@@ -1,7 +1,5 @@
 """Properties of every plan, tested with random ones."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

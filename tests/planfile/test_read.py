@@ -1,7 +1,5 @@
 """Errors name the file, the line, the field, the problem and the fix."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade import __version__

@@ -1,7 +1,5 @@
 """The published JSON Schema and the reader accept the same plans."""
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Single invariants on small plans made for them: what they accept, and what they report."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

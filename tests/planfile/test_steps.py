@@ -1,7 +1,5 @@
 """Steps as they are written in a plan file."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.documents.codec import decoder, encode

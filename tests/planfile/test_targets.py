@@ -1,7 +1,5 @@
 """Which nodes a stage selects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

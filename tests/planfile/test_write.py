@@ -1,7 +1,5 @@
 """Layout of written plans."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """When a plan may upgrade etcd members to the required minimum itself, and to which patch."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Which version `plan` chooses when the user names none."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import PreflightError

@@ -1,7 +1,5 @@
 """Which plans hold connections, and what their runs report."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError, StoppedError

@@ -1,7 +1,5 @@
 """The files in plans/ are what the planner writes. `make examples` updates them."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import replace
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """Plans over several minors: where control planes and workers stop, and who chooses the versions in between."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

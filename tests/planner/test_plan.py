@@ -1,7 +1,5 @@
 """The planner: order of stages, pinned values, blockers and mixed clusters."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

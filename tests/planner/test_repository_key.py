@@ -1,7 +1,5 @@
 """Which plans refresh the signing key of the repository."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

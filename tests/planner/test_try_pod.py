@@ -1,7 +1,5 @@
 """Where a plan has the test pod and its baseline."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A cluster that cannot be upgraded is told the real reason, however the target is requested."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

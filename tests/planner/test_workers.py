@@ -1,7 +1,5 @@
 """Which workers a plan contains, in which order, and in which stages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

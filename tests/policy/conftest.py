@@ -1,7 +1,5 @@
 """Each test has an empty working directory and no settings."""
 
-from __future__ import annotations
-
 import pytest
 
 

@@ -1,7 +1,5 @@
 """Pools by label: their members, their stages, and their limits in a simulated upgrade."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.engine.preflight.examine import examine

@@ -1,7 +1,5 @@
 """`plan -f` and `check -f` on a simulated cluster, and files of the wrong kind."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reading a policy file, and combining it with flags."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import fields

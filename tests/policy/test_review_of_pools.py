@@ -1,7 +1,5 @@
 """The summary and the warnings of a plan whose pools have different limits."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from datetime import date

@@ -1,7 +1,5 @@
 """`validate` for a policy, without a cluster."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -47,7 +47,7 @@ async def run_case(scenario, fault="", point=-1):
     site.on_point = on_point
     try:
         await site.apply(plan)
-    except (ClientKilled, StepError):
+    except ClientKilled, StepError:
         assert fault
         await _finish(site, plan, choices, fault)
     await asyncio.sleep(60)

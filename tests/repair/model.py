@@ -1,7 +1,5 @@
 """A simulated cluster for repairs: what is on each node's disk, which etcd members run, and which have quorum."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import count

@@ -1,7 +1,5 @@
 """Controls a headless browser over two pipes (Chrome DevTools Protocol)."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Journals of simulated runs: one with a crash and a failure, and one of a single control plane."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.simulated_runs import SimulatedRun, simulate_run

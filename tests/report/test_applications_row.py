@@ -1,7 +1,5 @@
 """The summary of a plan says which workloads will be down, and which restart."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.write import write

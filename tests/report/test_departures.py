@@ -1,7 +1,5 @@
 """The comparison with the default plan covers every stage, step and field, without knowing any of them."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An edit of any field in the schema is a warning, unless the manual lists it as harmless."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import is_dataclass, replace

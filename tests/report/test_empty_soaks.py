@@ -1,7 +1,5 @@
 """The review warns about a soak that is likely to test no application."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

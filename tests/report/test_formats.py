@@ -1,7 +1,5 @@
 """Reports as HTML and Markdown. Text by nodes and users stays text."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

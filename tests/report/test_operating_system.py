@@ -1,7 +1,5 @@
 """What a report says of updates and reboots."""
 
-from __future__ import annotations
-
 import json
 
 from kubectl_upgrade.planner.options import Maintenance, Options

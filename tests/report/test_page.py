@@ -1,7 +1,5 @@
 """Checks the HTML report in a real browser, on narrow and wide screens, in light and dark."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Warnings appear for every edit that removes something, agree with `apply`, and spare what is harmless."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import date
@@ -118,7 +116,7 @@ async def test_apply_refuses_exactly_the_edits_that_are_marked_as_refused(name):
     plan, refused = load_checked(file, "p"), False
     try:
         await examine(simulated_world(sample(3, 3, NOW)), plan)
-    except (PlanError, PreflightError):
+    except PlanError, PreflightError:
         refused = True
     assert any(warning.refused for warning in warnings_of(plan, file, TODAY)) is refused
 

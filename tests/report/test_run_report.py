@@ -1,7 +1,5 @@
 """What a report reads from a run's journal."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

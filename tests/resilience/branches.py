@@ -1,7 +1,5 @@
 """Forks a running simulation, so that many cases share the part of a run that precedes their fault."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -3,8 +3,6 @@
 `python -m tests.resilience.chaos [--seeds N] [--first K]`
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

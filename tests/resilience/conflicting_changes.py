@@ -1,7 +1,5 @@
 """Finds changes by two operators at the same time, and etcd members that were stopped although another one was away."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 `python -m tests.resilience.crash_matrix [--every N] [--only CASE]`
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import os
@@ -15,7 +13,7 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from functools import cache, partial
 from itertools import product
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
@@ -41,9 +39,9 @@ from tests.resilience.world import (
 )
 from tests.support.operator import Operator, lock_of
 
-How: TypeAlias = Literal["client-kill", "ssh-cut", "node-reboot", "kubeadm-killed"]
-State: TypeAlias = Literal["kept", "deleted", "elsewhere"]
-FinishedAction: TypeAlias = tuple[str, str, tuple[str, ...]]
+type How = Literal["client-kill", "ssh-cut", "node-reboot", "kubeadm-killed"]
+type State = Literal["kept", "deleted", "elsewhere"]
+type FinishedAction = tuple[str, str, tuple[str, ...]]
 """node, action, arguments"""
 
 _BEGINS, _DONE = "step-begins ", "step-done "

@@ -1,13 +1,11 @@
 """What the operators of a simulated cluster may decide, in the words in which they would say it."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubectl_upgrade.engine.remote.actions import unit_stem
 from kubectl_upgrade.engine.run_state.events import Event, Note, StepEnds
@@ -73,7 +71,7 @@ class Situation:
     """versions that did not go together after some step"""
 
 
-Decide: TypeAlias = "Callable[..., Awaitable[str]]"
+type Decide = Callable[..., Awaitable[str]]
 
 
 async def upgrade(now: Situation, to: str, *how: str) -> str:

@@ -1,7 +1,5 @@
 """Settings that people change in a simulated cluster, and that no upgrade may lose."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 

@@ -5,13 +5,11 @@ A life is told in one line, each fault in brackets after the decision that it st
     3+1 v1.36.3; upgrade v1.37.3 [node-reboot,node=cp2,nth=40]; rollback
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import loop
@@ -82,7 +80,7 @@ class Moment:
     """of the cluster; empty while a run is unfinished, as faults change how far its clean-up is"""
 
 
-Choose: TypeAlias = "Callable[[Situation], Awaitable[Decision | None]]"
+type Choose = Callable[[Situation], Awaitable[Decision | None]]
 
 
 @dataclass(slots=True)

@@ -3,8 +3,6 @@
 `python -m tests.resilience.lives [--seeds N] [--first K] [--only LIFE]`
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

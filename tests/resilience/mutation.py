@@ -1,7 +1,5 @@
 """Measures how many changed rules the tests notice: `make mutation`. Its settings are in pyproject.toml."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 `python -m tests.resilience.races [--seeds N]`
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -1,7 +1,5 @@
 """What has to be true of a simulated cluster after each decision of its operators."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

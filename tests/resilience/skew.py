@@ -1,7 +1,5 @@
 """Versions in a simulated cluster that do not go together: https://kubernetes.io/releases/version-skew-policy/."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.model.kubeadm_config import behaves_as

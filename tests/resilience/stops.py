@@ -3,8 +3,6 @@
 `python -m tests.resilience.stops [--cluster NODES VERSION] [--to VERSION] [--how two-step]`
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

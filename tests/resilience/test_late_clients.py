@@ -1,7 +1,5 @@
 """The shortest forms of cases that random schedules have found: clients that come late to a run or to its end."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Lives of clusters that have shown a defect once. `make lives` finds further ones, and prints them like this."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.resilience.life import Life, defect_of

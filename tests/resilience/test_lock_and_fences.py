@@ -1,12 +1,10 @@
 """Lock, fences and journals stay consistent under random sequences of actions and crashes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -23,7 +21,6 @@ from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Journal, Machine, World
 
-T = TypeVar("T")
 UID = "3f2b7c1e-0000-4000-8000-0123456789ab"
 NAMES = ("ann", "bob", "cleo")
 WHO = st.sampled_from(NAMES)
@@ -67,7 +64,7 @@ class LockFenceJournal(RuleBasedStateMachine):
         self.do(asyncio.wait(tasks) if tasks else asyncio.sleep(0))
         self.loop.close()
 
-    def do(self, work: Coroutine[Any, Any, T]) -> T:
+    def do[T](self, work: Coroutine[Any, Any, T]) -> T:
         return self.loop.run_until_complete(work)
 
     def machine(self, name: str) -> Machine:

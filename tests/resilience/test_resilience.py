@@ -1,7 +1,5 @@
 """Runs a sample of the cases of each command in this directory, and tests their judges."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

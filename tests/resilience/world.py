@@ -1,7 +1,5 @@
 """A small simulated cluster, its plans, and its state as a comparable value."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The images that an upgrade needs, and where the cluster's configuration says they are."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.model.versions import Version

@@ -1,7 +1,5 @@
 """Every minor's rules can be read, and are about the minor in the name of their file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

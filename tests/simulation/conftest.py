@@ -1,7 +1,5 @@
 """An operator with the sample cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -1,7 +1,5 @@
 """How each action changes a node, and what it refuses."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

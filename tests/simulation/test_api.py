@@ -1,7 +1,5 @@
 """The simulated API behaves as the Cluster interface promises."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError

@@ -1,7 +1,5 @@
 """`async def test_...` runs in simulated time."""
 
-from __future__ import annotations
-
 import asyncio
 from time import monotonic
 

@@ -1,7 +1,5 @@
 """How long the API and nodes are unavailable while kubeadm replaces a control plane."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The same seed gives exactly the same run."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Each fault hits once, where it is meant to."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

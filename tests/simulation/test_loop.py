@@ -1,7 +1,5 @@
 """The event loop with virtual time and a seeded order."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from resource import RUSAGE_SELF, getrusage

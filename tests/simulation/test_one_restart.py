@@ -1,7 +1,5 @@
 """How a simulated node recovers when the replacement of its control plane is disturbed."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """A kubelet of another minor restarts its static pods. The simulation notices when two etcd members stop together."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

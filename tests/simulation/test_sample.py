@@ -1,7 +1,5 @@
 """Sample clusters, and clusters built from a plan."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from datetime import UTC, datetime
 from time import process_time

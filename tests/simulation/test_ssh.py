@@ -1,7 +1,5 @@
 """Simulated nodes behave as the Nodes interface promises."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The simulated state folder."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import LockedError

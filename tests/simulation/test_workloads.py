@@ -1,7 +1,5 @@
 """Simulated pods: eviction, disruption budgets and rescheduling."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError

@@ -1,7 +1,5 @@
 """How common add-ons behave in drains and reboots. Each is modelled on its source code; none of them really runs."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS, DAEMON_SETS, DEPLOYMENTS, PODS, REPLICA_SETS, RUNNERS

@@ -1,7 +1,5 @@
 """Deployments that are scaled and released, by the rules of Kubernetes' Deployment controller."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from math import ceil
 

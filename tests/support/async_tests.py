@@ -1,7 +1,5 @@
 """Runs a test that is written as `async def`."""
 
-from __future__ import annotations
-
 from inspect import iscoroutinefunction
 
 

@@ -1,7 +1,5 @@
 """The cluster autoscaler of a simulated cluster."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation.node_events import record_node_event
 from kubectl_upgrade.simulation.restarts import leave
 

@@ -1,7 +1,5 @@
 """Apply a plan with `--backup-to`, and verify the copies."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 

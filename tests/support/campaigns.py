@@ -1,7 +1,5 @@
 """A scheduler that applies a campaign to a simulated cluster again and again."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from itertools import count

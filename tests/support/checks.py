@@ -1,7 +1,5 @@
 """Change the facts of single nodes, and run a check on them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from functools import wraps

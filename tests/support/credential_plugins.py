@@ -1,7 +1,5 @@
 """Credential plugins for a kubeconfig."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

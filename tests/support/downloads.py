@@ -1,7 +1,5 @@
 """Sources for `download`, and directories as it leaves them."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

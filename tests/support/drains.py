@@ -1,7 +1,5 @@
 """Small simulated clusters with workloads and PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubectl_upgrade.engine.run_state.events import Note

@@ -1,7 +1,5 @@
 """The stages for a patch release of etcd, as earlier releases wrote them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise

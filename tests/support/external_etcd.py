@@ -1,7 +1,5 @@
 """Turn a plan into one for a cluster with external etcd."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Plan

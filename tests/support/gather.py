@@ -1,13 +1,11 @@
 """A fake API server and fake nodes from which facts are gathered."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kubectl_upgrade.facts.gather import ProbeWorkers, gather
 from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError, NotFoundError
@@ -34,7 +32,6 @@ FIELDS = {
     PODS: "status.phase!=Succeeded,status.phase!=Failed",
     REQUESTS: "spec.signerName=kubernetes.io/kubelet-serving",
 }
-T = TypeVar("T")
 DER = b"not really a certificate, and longer than one line of PEM has room for: it is only hashed"
 PEM = f"-----BEGIN CERTIFICATE-----\n{base64.encodebytes(DER).decode()}-----END CERTIFICATE-----\n"
 CLUSTER_CONFIGURATION = """\
@@ -132,7 +129,7 @@ class FakeCluster:
         assert labels in {"tier=control-plane", "component=kube-apiserver"}
         return [api_server("cp1")]
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

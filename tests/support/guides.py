@@ -1,7 +1,5 @@
 """Reads the examples of a guide, so that a test runs the same text as a reader."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

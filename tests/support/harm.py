@@ -1,7 +1,5 @@
 """Ways in which an upgrade damages the workers of a simulated cluster, and in which their pods start slowly."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.run_state.events import StepEnds
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, NAMESPACES, POD_SETS, PODS, RESOURCE_SLICES, Location

@@ -1,7 +1,5 @@
 """Crash and repair workloads of a simulated cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.cli.terminal.summary import result_lines

@@ -1,7 +1,5 @@
 """Calls of the helper on a node, and the position of each argument."""
 
-from __future__ import annotations
-
 RUN, OWNER = "0123456789abcdef" * 2, "0" * 16
 UNIT = "upgrade-cp-01234567-0123456789ab-1"
 # each verb with valid arguments

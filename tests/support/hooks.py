@@ -1,7 +1,5 @@
 """The names and hashes of sample hooks."""
 
-from __future__ import annotations
-
 BEFORE_DRAIN, AFTER_DRAIN, BEFORE_UNCORDON, AFTER_UNCORDON = MOMENTS = (
     "before-drain",
     "after-drain",

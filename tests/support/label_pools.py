@@ -1,7 +1,5 @@
 """Policy files, and simulated clusters whose workers have labels."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import typer

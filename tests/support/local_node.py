@@ -1,7 +1,5 @@
 """Use this machine as a node, with a local sshd and stubs instead of systemd."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Callable
@@ -9,7 +7,6 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TypeAlias
 
 import pytest
 
@@ -17,7 +14,7 @@ from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.bundle import Bundle
 
 SSHD = "/usr/sbin/sshd"
-Stub: TypeAlias = "Callable[..., None]"
+type Stub = Callable[..., None]
 
 
 @dataclass(frozen=True)

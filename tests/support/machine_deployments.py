@@ -1,7 +1,5 @@
 """Simulated clusters whose workers belong to MachineDeployments."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment

@@ -1,7 +1,5 @@
 """Calico in a simulated cluster, and which of its nodes receive pods."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
 from tests.support.apps import fail

@@ -1,10 +1,7 @@
 """An operator who runs single actions on the nodes of a simulated cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.facts import ManifestFiles
@@ -61,4 +58,4 @@ class NodeOperator:
         return await self.world.cluster.get(path)
 
 
-Operate: TypeAlias = Callable[..., NodeOperator]
+type Operate = Callable[..., NodeOperator]

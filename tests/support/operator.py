@@ -1,7 +1,5 @@
 """An operator who plans and applies upgrades of a simulated cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -87,7 +85,7 @@ async def lock_of(model: ModelCluster) -> Holder | None:
     for _ in range(1000):
         try:
             return await holder(simulated_world(model).cluster)
-        except (ApiError, ClientKilled):
+        except ApiError, ClientKilled:
             await asyncio.sleep(5)
     raise AssertionError("the API stays unavailable")
 

@@ -1,7 +1,5 @@
 """Kubelets that date the Ready condition, and a judge that measures outages from outside a simulated cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import Counter

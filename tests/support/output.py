@@ -1,7 +1,5 @@
 """Find names and flags in output, without depending on the sentence around them."""
 
-from __future__ import annotations
-
 
 def lines_with(text: str, *names: object) -> list[str]:
     """The lines that contain all the names."""

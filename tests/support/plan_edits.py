@@ -1,7 +1,5 @@
 """Risky edits of the example plans, as a person would make them in the file."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Divide the workers of a simulated cluster into pools."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -1,7 +1,5 @@
 """Run `prepare` on a simulated cluster."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.simulation.world import simulated_world

@@ -1,7 +1,5 @@
 """Follows docs/guides/production.md with its workflow, on a simulated or a real cluster."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

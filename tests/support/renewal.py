@@ -1,7 +1,5 @@
 """Plans that keep the Kubernetes version."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write

@@ -1,7 +1,5 @@
 """A Git repository that uses the documented workflow for pull requests."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

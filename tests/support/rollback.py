@@ -1,7 +1,5 @@
 """Upgrade a simulated cluster, and plan its rollback."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.operations.plan import plan_rollback

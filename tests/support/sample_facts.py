@@ -1,7 +1,5 @@
 """The facts of a healthy cluster, as `gather` would return them, for tests that change some of them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A copy of a simulated cluster that answers the forecast's requests. tests/forecast asks a real scheduler instead."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable

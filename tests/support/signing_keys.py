@@ -1,7 +1,5 @@
 """Signing keys of package repositories, and facts that contain them."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.packages import Offers
 from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey

@@ -32,17 +32,17 @@ class _Loop(VirtualLoop):
         return done
 
 
-class _Policy(asyncio.DefaultEventLoopPolicy):
+class _Timeline:
     """Each command's loop continues at the time at which the previous one ended."""
 
     def __init__(self, start, settle_seconds):
-        super().__init__()
         self._start, self._last = start, None
         self._settle_seconds = settle_seconds
 
-    def new_event_loop(self):
+    def run(self, coroutine):
         self._last = _Loop(self.time(), self._settle_seconds)
-        return self._last
+        with asyncio.Runner(loop_factory=lambda: self._last) as runner:
+            return runner.run(coroutine)
 
     def time(self):
         return self._last.time() if self._last else self._start
@@ -53,11 +53,11 @@ def connected_to(model, monkeypatch, world=None, *, start=0, settle_seconds=120)
     """Connect every command to the cluster. $XDG_STATE_HOME decides which operator's machine it runs on."""
     world = world or (lambda: replace(simulated_world(model), state=DirectoryState(default_root())))
     monkeypatch.setattr(Connection, "world", lambda _: world())
-    before, policy = asyncio.get_event_loop_policy(), _Policy(start, settle_seconds)
-    asyncio.set_event_loop_policy(policy)
-    following.CONNECTED.append(following.Scene(model, world, policy.time))
+    timeline = _Timeline(start, settle_seconds)
+    following.CONNECTED.append(following.Scene(model, world, timeline.time))
     try:
-        yield model
+        with monkeypatch.context() as clock:
+            clock.setattr(asyncio, "run", timeline.run)
+            yield model
     finally:
         following.CONNECTED.pop()
-        asyncio.set_event_loop_policy(before)

@@ -1,7 +1,5 @@
 """Journals of simulated runs, from which reports are made."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import dataclass
@@ -45,7 +43,7 @@ def simulate_run(control_planes: int, workers: int, *faults: str, one_restart: b
             apply_options = ApplyOptions(who="anna@ops-1", watch=lambda _: None, stop=Stop())
             try:
                 await execute(world, await preflight(world, plan), apply_options)
-            except (ClientKilled, StepError):
+            except ClientKilled, StepError:
                 await asyncio.sleep(3600)
             else:
                 return

@@ -1,7 +1,5 @@
 """Copies of an example plan for many clusters."""
 
-from __future__ import annotations
-
 import re
 from hashlib import sha256
 from uuid import NAMESPACE_DNS, uuid5

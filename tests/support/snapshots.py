@@ -1,7 +1,5 @@
 """Compare a simulated cluster with its earlier state, without a run."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot

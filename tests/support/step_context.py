@@ -1,7 +1,5 @@
 """Creates the context of a step, for tests that run a single step without the engine."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import until

@@ -1,7 +1,5 @@
 """Deployments and options for drains with `--surge`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.planner.options import Maintenance, Selection

@@ -4,8 +4,6 @@ The output of `plan` is in the fenced block after `<!-- recorded: plan -->`. Lin
 durations, counts and IDs. Their order does not matter, and the real output may have further lines.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 

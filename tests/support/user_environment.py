@@ -3,8 +3,6 @@
 The time zone and the locale stay as they are, because the product must work with all of them.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

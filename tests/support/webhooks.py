@@ -1,7 +1,5 @@
 """A required webhook in a simulated cluster, and the commands that an error offers against one."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Maintenance windows and the simulated clock."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Jobs, StatefulSets and pods without a built-in controller, in the namespace `shop` of a simulated cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -4,8 +4,6 @@
 costs a run little time; `python -m tests.traces.collect DIRECTORY` imports them.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

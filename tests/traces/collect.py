@@ -1,7 +1,5 @@
 """Imports what lab runs have recorded: `python -m tests.traces.collect DIRECTORY`."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Replays a recorded action on a simulated node that starts with the same facts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, replace
 

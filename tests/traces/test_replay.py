@@ -1,7 +1,5 @@
 """Simulated actions have the same effect as recorded ones on real nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

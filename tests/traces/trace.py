@@ -1,7 +1,5 @@
 """A recorded action on a real node: its arguments, result and duration, and the facts before and after it."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

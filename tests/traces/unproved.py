@@ -3,8 +3,6 @@
 `python -m tests.traces.unproved` prints the list.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 

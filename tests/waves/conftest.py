@@ -1,7 +1,5 @@
 """Directories of plans, with and without simulated clusters behind them."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """Simulated clusters in this process, for real processes of the plugin (program.py) to work on."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
@@ -217,7 +215,7 @@ class Fleet:
                 continue
             try:
                 self._answer(key.fileobj)
-            except (EOFError, ConnectionError):
+            except EOFError, ConnectionError:
                 self._disconnect(key.fileobj)
         return bool(ready)
 

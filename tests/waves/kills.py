@@ -4,8 +4,6 @@ The seed decides the clusters, the failures, and how and after how many calls ea
 processes run is the operating system's.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

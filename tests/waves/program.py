@@ -4,8 +4,6 @@ Processes, signals, locks, kubeconfig and settings are real. Only the World is r
 that holds the simulated clusters (fleet.py), so the clusters outlive every client.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from dataclasses import dataclass, field

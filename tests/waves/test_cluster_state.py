@@ -1,7 +1,5 @@
 """The state of a cluster whose API server refuses a request or does not answer."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`apply`, `prepare` and `status` on a directory: real processes and signals, simulated clusters."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

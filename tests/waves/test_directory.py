@@ -1,7 +1,5 @@
 """What a directory of plans may contain, and what its digest covers."""
 
-from __future__ import annotations
-
 import json
 import os
 

@@ -1,7 +1,5 @@
 """`check` for several contexts: a real process and kubeconfig, simulated clusters."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, date, datetime

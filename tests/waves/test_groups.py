@@ -1,7 +1,5 @@
 """`show DIR` groups plans that differ only in names and size, and no others."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import fields, is_dataclass, replace

@@ -1,7 +1,5 @@
 """The first screen of `show DIR`, and the pull request comment of the documented workflow."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """The order in which clusters start, and the limit of failures."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from kubectl_upgrade.engine.campaigns.campaign import Campaign

@@ -1,7 +1,5 @@
 """A small HTTP server that behaves like an API server, and a kubeconfig for it."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import json

@@ -1,7 +1,5 @@
 """Fixtures: this machine as a node (a local sshd, stubs instead of systemd) and a small API server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

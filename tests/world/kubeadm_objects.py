@@ -1,7 +1,5 @@
 """Objects that make a real API server look like a kubeadm cluster with Machines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 

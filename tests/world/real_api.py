@@ -1,7 +1,5 @@
 """Starts a real API server and etcd on loopback, from the lab's cache. They are up within seconds."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket
@@ -103,6 +101,6 @@ def settled(answer: Callable[[], Any], seconds: float = 20) -> Any:
     while True:
         try:
             return answer()
-        except (AccessError, AssertionError):
+        except AccessError, AssertionError:
             if time.monotonic() > end:
                 raise

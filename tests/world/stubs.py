@@ -1,7 +1,5 @@
 """Stand-ins for systemd, which the node helper calls on machines without it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

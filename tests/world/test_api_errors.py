@@ -1,7 +1,5 @@
 """Connection errors name the cause, for each way in which a connection fails."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from contextlib import contextmanager

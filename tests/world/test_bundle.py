@@ -1,7 +1,5 @@
 """The bundle of scripts that is copied to nodes: its name is its hash, and it is installed whole or not at all."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from base64 import b64decode

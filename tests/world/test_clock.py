@@ -1,7 +1,5 @@
 """The real clock."""
 
-from __future__ import annotations
-
 from datetime import UTC, timedelta
 
 from kubectl_upgrade.world import RealClock

@@ -1,7 +1,5 @@
 """Credential plugins, token renewal and client certificates, with real programs and a server that asks for them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """helper.sh, the program on a node, run by dash: every verb, every state and every refusal."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Hooks as real processes: which files may run, how they end, what is left of their output."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess
@@ -44,7 +42,7 @@ def alive(pid: str) -> bool:
     status = Path(f"/proc/{int(pid)}/stat")
     try:
         return status.read_text().rpartition(")")[2].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
 
 

@@ -1,7 +1,5 @@
 """`host-keys` with a real ssh and sshd: only a person's answer on a terminal adds a key."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

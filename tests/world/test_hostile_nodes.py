@@ -1,7 +1,5 @@
 """Nodes that lie. Whoever is root there controls every answer, and must not harm the operator's machine."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Awaitable, Callable
 from typing import Any

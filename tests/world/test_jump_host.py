@@ -1,7 +1,5 @@
 """Nodes behind a jump host, with real sshds: one refuses connections when busy, one has an unknown host key."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Finding and reading the kubeconfig, flags that override it, and impersonation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Kubeconfig files in every form that client-go accepts, and the reason for each that it refuses."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from textwrap import indent, wrap
 

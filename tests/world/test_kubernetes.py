@@ -1,7 +1,5 @@
 """KubernetesCluster: the requests that it sends, and how it handles the answers."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

@@ -1,7 +1,5 @@
 """ListPage parses one page of a list, with whole items or only the fields that are read."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, TypedDict
 

@@ -1,7 +1,5 @@
 """SshNodes with a real sshd on loopback."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Shell payloads passed to the real helper under dash and through a real ssh are never executed."""
 
-from __future__ import annotations
-
 from itertools import cycle
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """kubectl's preferences decide which credential plugins may run here too."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, require_allowed

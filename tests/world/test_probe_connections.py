@@ -1,7 +1,5 @@
 """The client that measures the API's availability also lists Nodes, which must not delay its reads and writes."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from pathlib import Path

@@ -1,7 +1,5 @@
 """docs/samples/rbac.yaml on a real API server: it grants nothing dangerous, and each missing right is reported."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

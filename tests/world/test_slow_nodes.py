@@ -1,7 +1,5 @@
 """The client extends its time limits for a node that reports that it is slow."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Ssh: error messages when a connection fails, and host keys that are always checked."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

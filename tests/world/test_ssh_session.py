@@ -1,7 +1,5 @@
 """Sessions that stay open for many requests. No output gets into the next answer."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

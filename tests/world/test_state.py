@@ -1,7 +1,5 @@
 """The state folder keeps what was written, and damaged data is never misread."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

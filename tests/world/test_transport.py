@@ -1,7 +1,5 @@
 """Proxies on the way to the API server, chosen as client-go chooses them."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import threading

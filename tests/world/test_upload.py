@@ -1,7 +1,5 @@
 """Uploads through a real sshd to the real helper."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from hashlib import sha256

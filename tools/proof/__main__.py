@@ -1,8 +1,6 @@
 """Runs the scenarios and suites that have no result for the product's current code, and prints the verdict."""
 # ruff: noqa: T201 - prints the verdict
 
-from __future__ import annotations
-
 import argparse
 import fcntl
 import math

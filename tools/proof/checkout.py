@@ -1,8 +1,6 @@
 """Identifies the code in the checkout."""
 # ruff: noqa: S603, S607 - runs git
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 import tomllib

@@ -1,7 +1,5 @@
 """The items of the proof: the scenarios that CI does not run, and the suites in tests/suites.yaml."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from dataclasses import dataclass

@@ -1,8 +1,6 @@
 """The two labs in which items run, and which items may run at the same time."""
 # ruff: noqa: S603, T201 - runs the lab's commands, and reports their errors
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from enum import Enum, auto

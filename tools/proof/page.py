@@ -4,8 +4,6 @@ A table replaces the text between `<!-- generated: NAME -->` and `<!-- end -->`.
 current code, so only a new result or declaration changes it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

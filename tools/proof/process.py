@@ -1,8 +1,6 @@
 """Runs the command of one item."""
 # ruff: noqa: S603, T201 - runs tests, and reports its progress
 
-from __future__ import annotations
-
 import math
 import os
 import shlex
@@ -59,7 +57,7 @@ class Process:
     def _tests(self) -> list[ET.Element]:
         try:
             return list(ET.parse(self._report).iter("testcase"))  # noqa: S314 - written by pytest
-        except (FileNotFoundError, ET.ParseError):  # the command is not pytest, or was killed
+        except FileNotFoundError, ET.ParseError:  # the command is not pytest, or was killed
             return []
 
     def interrupt(self) -> None:

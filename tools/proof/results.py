@@ -1,7 +1,5 @@
 """The recorded runs, and what they mean for a version of the product's code."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Literal

@@ -1,8 +1,6 @@
 """Runs up to two items at a time, and records each result as soon as it has one."""
 # ruff: noqa: T201, TID251 - reports its progress, and waits for real processes
 
-from __future__ import annotations
-
 import math
 import os
 import shlex

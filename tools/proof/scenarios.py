@@ -1,7 +1,5 @@
 """Reads the declaration `SCENARIO` of each test file in tests/e2e, without importing the file."""
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import re

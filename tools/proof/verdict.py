@@ -1,7 +1,5 @@
 """The verdict on one version of the product's code."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Collection, Iterator

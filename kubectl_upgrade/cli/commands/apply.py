@@ -4,8 +4,6 @@ Its argument is an upgrade plan, a repair plan, or a *wave*: a directory with on
 ends up in `perform`. Most imports are inside functions, so that `--help` answers at once.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """`backups`: list the backups on control planes, save one, or delete them."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """`backups save`: its output and its exit code."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubectl_upgrade.cli.terminal.output import Output, notify, write_data

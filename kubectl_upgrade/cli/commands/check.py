@@ -1,7 +1,5 @@
 """`check`: run the checks of an upgrade without writing a plan."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from enum import Enum

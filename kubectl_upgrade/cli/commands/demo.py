@@ -3,8 +3,6 @@
 The demo plays the operator, and leaves time to read. Every result comes from the checks, the planner and the engine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`diff`: compare two plans, or a plan with its cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated

@@ -1,7 +1,5 @@
 """`download`: fetch a plan's packages and images for a cluster that has no internet access."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """`explain`: describe a check, step, stage, warning, field or term, or print a page of the manual."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """The terms of the glossary, the warnings of a review and the fields of plans and policies, for `explain`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The `--fault` flag of `rehearse`: which failure to inject, and when."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """`host-keys`: let the user confirm the ssh host keys that are not in known_hosts yet."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`options`: list the flags that `--help` leaves out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import typer

@@ -1,7 +1,5 @@
 """`rbac` and `bundle`: print the permissions that this tool needs in the API and on nodes, ready to be installed."""
 
-from __future__ import annotations
-
 import sys
 from importlib import resources
 

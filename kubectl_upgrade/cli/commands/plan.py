@@ -1,7 +1,5 @@
 """`plan`: check a cluster and write its upgrade plan to a file or to stdout."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`prepare`: download packages and images and test the new version, days before the upgrade."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING, Annotated

@@ -1,7 +1,5 @@
 """`rehearse`: run a plan on a simulated cluster, with the engine that `apply` uses."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys
@@ -12,7 +10,7 @@ from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from shlex import quote
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -29,7 +27,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.simulation.faults import Fault
 
 # opens the progress output of one apply
-Show: TypeAlias = "Callable[..., AbstractContextManager[Watch]]"
+type Show = Callable[..., AbstractContextManager[Watch]]
 
 # stop rehearsing after so many failed applies
 _MAX_FAILURES = 10

@@ -1,7 +1,5 @@
 """`report`: print the report of a run."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Sequence

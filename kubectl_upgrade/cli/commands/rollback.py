@@ -1,7 +1,5 @@
 """`rollback`: write a plan that undoes an upgrade."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from datetime import date

@@ -1,7 +1,5 @@
 """`runs`: list, show or delete this machine's records of runs, or print a run's plan or a failed step's output."""
 
-from __future__ import annotations
-
 import sys
 from datetime import UTC, datetime, timedelta
 from enum import Enum

@@ -1,7 +1,5 @@
 """`show`: print a plan for review: one screen of summary, then what runs on each node."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

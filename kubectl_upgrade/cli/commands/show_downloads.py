@@ -1,7 +1,5 @@
 """`show --downloads`: print what a mirror needs for a plan, or for a directory of plans."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

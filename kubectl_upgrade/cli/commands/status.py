@@ -1,7 +1,5 @@
 """`status`: show what a run is doing, who started it, and what to do next."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """`validate`: check plan files and policies without a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path

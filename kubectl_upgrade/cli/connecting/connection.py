@@ -1,7 +1,5 @@
 """Builds the World of a command from its connection flags and the user's settings."""
 
-from __future__ import annotations
-
 import functools
 import getpass
 import logging
@@ -10,7 +8,7 @@ import socket
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -37,7 +35,7 @@ _REQUESTS_LEVEL = 6
 
 
 _HOOKS = "Directory with your hooks, which run around drains, hops and apply.  [default: ~/.config/upgrade-cp/hooks]"
-HooksFlag: TypeAlias = Annotated[Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS)]
+HooksFlag = Annotated[Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS)]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -160,7 +158,7 @@ def who() -> str:
     """The user and the machine, as the lock names them."""
     try:
         user = getpass.getuser()
-    except (KeyError, OSError):  # in a container, the uid may have no passwd entry
+    except KeyError, OSError:  # in a container, the uid may have no passwd entry
         user = f"uid-{os.getuid()}"
     return f"{user}@{socket.gethostname()}"
 

@@ -1,7 +1,5 @@
 """kubectl's flags for the connection to the API server."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any

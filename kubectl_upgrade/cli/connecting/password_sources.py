@@ -1,7 +1,5 @@
 """Where the sudo password comes from: a file, the environment, or the terminal."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Flags for the ssh connections to the nodes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import Enum
 from pathlib import Path

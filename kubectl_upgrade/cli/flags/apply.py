@@ -1,7 +1,5 @@
 """The values of `apply`'s flags, and whether they fit a plan."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

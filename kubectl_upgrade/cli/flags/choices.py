@@ -1,10 +1,8 @@
 """The choices that a plan is made from. `plan` takes them as flags, and from a policy file."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -39,7 +37,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.model.versions import RequestedVersion
     from kubectl_upgrade.planner.options import LabelPool
 
-PolicyFile: TypeAlias = Annotated[
+PolicyFile = Annotated[
     list[Path] | None,
     typer.Option(
         "--filename",
@@ -48,7 +46,7 @@ PolicyFile: TypeAlias = Annotated[
         help="Read the target version, limits, pools and waivers from this file, or - for stdin. Flags override it.",
     ),
 ]
-Surge: TypeAlias = Annotated[
+Surge = Annotated[
     bool,
     typer.Option(
         "--surge",

@@ -1,7 +1,5 @@
 """`apply --digest`: the plan must be the one that was reviewed."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.cli.terminal.output import notify

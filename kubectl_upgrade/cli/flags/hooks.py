@@ -1,11 +1,9 @@
 """Flags for the operator's hooks, and what is printed about them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -21,9 +19,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world.hooks import HooksDirectory
 
-NoHooks: TypeAlias = Annotated[
-    bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=topics.DRAINS)
-]
+NoHooks = Annotated[bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=topics.DRAINS)]
 
 
 def warn_about_misnamed_hooks(flag: Path | None) -> None:

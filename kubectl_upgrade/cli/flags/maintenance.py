@@ -1,11 +1,9 @@
 """The flags of `plan` for node maintenance: operating system updates, containerd and reboots."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from enum import Enum
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 import typer
 
@@ -33,7 +31,7 @@ class Reboot(Enum):
     NEVER = "never"
 
 
-OsUpdatesFlag: TypeAlias = Annotated[
+OsUpdatesFlag = Annotated[
     OsUpdates | None,
     typer.Option(
         "--os-updates",
@@ -43,7 +41,7 @@ OsUpdatesFlag: TypeAlias = Annotated[
         rich_help_panel=topics.MAINTENANCE,
     ),
 ]
-RebootFlag: TypeAlias = Annotated[
+RebootFlag = Annotated[
     Reboot | None,
     typer.Option(
         "--reboot",
@@ -53,7 +51,7 @@ RebootFlag: TypeAlias = Annotated[
         rich_help_panel=topics.MAINTENANCE,
     ),
 ]
-ContainerdFlag: TypeAlias = Annotated[
+ContainerdFlag = Annotated[
     str | None,
     typer.Option(
         "--containerd",

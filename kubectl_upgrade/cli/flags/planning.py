@@ -1,11 +1,9 @@
 """Flags of `check`, `plan` and `rollback`: the target version, the workers to probe, and accepted findings."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 from difflib import get_close_matches
 from enum import Enum
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -19,7 +17,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.model.versions import RequestedVersion
     from kubectl_upgrade.planfile.plan import Waiver
 
-To: TypeAlias = Annotated[
+To = Annotated[
     str,
     typer.Option(
         "--to",
@@ -32,7 +30,7 @@ To: TypeAlias = Annotated[
     ),
 ]
 
-ToVersion: TypeAlias = Annotated[str, typer.Argument(metavar="VERSION", autocompletion=targets, hidden=True)]
+ToVersion = Annotated[str, typer.Argument(metavar="VERSION", autocompletion=targets, hidden=True)]
 
 
 def requested_version(to: str, version: str = "") -> RequestedVersion:
@@ -59,7 +57,7 @@ class ProbeWorkers(Enum):
     NONE = "none"
 
 
-ProbeWorkersFlag: TypeAlias = Annotated[
+ProbeWorkersFlag = Annotated[
     ProbeWorkers,
     typer.Option(
         "--probe-workers",
@@ -69,7 +67,7 @@ ProbeWorkersFlag: TypeAlias = Annotated[
     ),
 ]
 
-Waive: TypeAlias = Annotated[
+Waive = Annotated[
     list[str] | None,
     typer.Option(
         "--waive",
@@ -79,7 +77,7 @@ Waive: TypeAlias = Annotated[
         rich_help_panel=topics.WAIVERS,
     ),
 ]
-WaiveUntil: TypeAlias = Annotated[
+WaiveUntil = Annotated[
     str,
     typer.Option(
         "--waive-until",
@@ -90,7 +88,7 @@ WaiveUntil: TypeAlias = Annotated[
         hidden=True,
     ),
 ]
-Force: TypeAlias = Annotated[
+Force = Annotated[
     bool,
     typer.Option(
         "--force",

@@ -1,7 +1,5 @@
 """Flags of `check`, `plan` and `rollback` that say which workers are upgraded, how many at once, and when."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from enum import Enum

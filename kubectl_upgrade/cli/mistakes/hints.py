@@ -1,7 +1,5 @@
 """What to type instead of a command or a flag that does not exist."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from difflib import get_close_matches
 from typing import Any

@@ -4,8 +4,6 @@ It reads Terraform's `-out=p.yaml` as `-o ut=p.yaml`, `-no-trial` as `-n o-trial
 `--to` for the name of a file. Attached values such as `-op.yaml` and `-ojson` are valid, as they are in kubectl.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from enum import Enum

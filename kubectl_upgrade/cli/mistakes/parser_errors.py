@@ -1,7 +1,5 @@
 """Turns the argument parser's errors into ours, which say what is wrong and what to type instead."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

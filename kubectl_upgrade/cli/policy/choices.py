@@ -1,7 +1,5 @@
 """The choices of one call of `plan` or `check`. The modules that read a policy are loaded only if there is one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager

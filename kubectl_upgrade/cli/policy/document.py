@@ -4,8 +4,6 @@ A field has the name of the flag that it sets: `maxUnavailable` is --max-unavail
 None means that the file does not set it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated, Literal
 

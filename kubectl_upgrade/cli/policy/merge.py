@@ -1,7 +1,5 @@
 """Combines a policy with the command line. Both fill `PlanFlags`, from which the planner's options are made."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, fields, replace
@@ -83,7 +81,8 @@ class Merge:
         """Excluding one more worker must not upgrade those that the file excludes."""
         policy = self.source.policy
         values = self._own(policy)
-        return replace(self.given, **values | {"exclude": [*(policy.exclude or ()), *(self.given.exclude or ())]})
+        values["exclude"] = [*(policy.exclude or ()), *(self.given.exclude or ())]
+        return replace(self.given, **values)
 
     def _of_pool(self, pool: PolicyPool) -> PlanFlags:
         return replace(self._inherited(), **self._own(pool))

@@ -1,7 +1,5 @@
 """Reads a policy file, and reports its problems with their lines."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The rules for a policy that the types of its fields cannot express."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

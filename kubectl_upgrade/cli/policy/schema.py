@@ -1,7 +1,5 @@
 """The JSON Schema of policy files, for editors. `make schema` writes it to schemas/."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validates a policy as far as that is possible without a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.cli.flags.choices import PlanFlags

@@ -1,7 +1,5 @@
 """What a valid policy says, but its author may not have meant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.cli.policy.document import Limits

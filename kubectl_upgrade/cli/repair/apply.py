@@ -1,7 +1,5 @@
 """`apply` and `abort` of a repair plan."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 
 from kubectl_upgrade import full_version

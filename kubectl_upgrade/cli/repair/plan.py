@@ -1,7 +1,5 @@
 """`plan --repair`."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Finds the plan that `status` and `abort` are about. This imports the repair's code only if there is a repair."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import TYPE_CHECKING

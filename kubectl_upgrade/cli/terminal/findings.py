@@ -1,7 +1,5 @@
 """Prints findings: the cause, and below it the fix. Equal ones are merged, and the worst go where they are seen."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Live progress on a terminal: finished steps scroll up, and running ones stay below them."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

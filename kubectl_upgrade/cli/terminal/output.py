@@ -1,13 +1,11 @@
 """What commands print, and in which form: messages on stderr, and data on stdout for people or for programs."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from enum import Enum
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 import typer
 
@@ -62,7 +60,7 @@ class Output(Enum):
     YAML = "yaml"
 
 
-OutputFlag: TypeAlias = Annotated[Output, typer.Option("--output", "-o", help="Output format.")]
+OutputFlag = Annotated[Output, typer.Option("--output", "-o", help="Output format.")]
 
 
 def as_text(data: object, form: str) -> str:
@@ -98,7 +96,7 @@ class ProgressForm(Enum):
     JSON = "json"
 
 
-ProgressFlag: TypeAlias = Annotated[
+ProgressFlag = Annotated[
     ProgressForm,
     typer.Option("--progress", help="auto: live on a terminal, else plain; json: one event per line on stdout."),
 ]

@@ -1,7 +1,5 @@
 """Asks for a password on the terminal, also on behalf of the processes that run a directory of plans."""
 
-from __future__ import annotations
-
 import asyncio
 import mmap
 import os

@@ -1,7 +1,5 @@
 """Shows the progress of a run: live on a terminal, as lines of text, or as JSON events."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Runs a command's coroutine until it ends or a signal stops it, and prints what takes long meanwhile."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys
@@ -9,7 +7,7 @@ import time
 from collections.abc import Coroutine
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
@@ -22,7 +20,6 @@ if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.world import World
 
-T = TypeVar("T")
 
 _INTERRUPTED = 130  # the exit code of a shell after Ctrl-C
 # a wait is printed after this time, so that no command is silent for longer than three seconds
@@ -34,7 +31,7 @@ _LOOK_SECONDS = 0.2
 _NEWS_SECONDS, _AGAIN_SECONDS = 10.0, 30.0
 
 
-def wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | None = None) -> T:
+def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = None) -> T:
     """Wait until a coroutine has ended.
 
     With `stop`, Ctrl-C stops after the running step. A second Ctrl-C, SIGTERM or SIGHUP detaches at once, while scripts
@@ -43,7 +40,7 @@ def wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | None = Non
     return asyncio.run(_wait_for(world, work, stop))
 
 
-async def _wait_for(world: World, work: Coroutine[Any, Any, T], stop: Stop | None) -> T:
+async def _wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None) -> T:
     task = asyncio.ensure_future(work)
     messages = asyncio.create_task(_print_waits())
     detached_by: list[int] = []

@@ -1,7 +1,5 @@
 """When the user started the command. Importing modules and reading a plan count towards the time without output."""
 
-from __future__ import annotations
-
 import time
 
 _started: list[float] = []

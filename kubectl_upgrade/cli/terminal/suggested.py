@@ -1,7 +1,5 @@
 """Completes the commands that messages suggest: a pasted one goes to the same cluster, and overwrites no file."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import fields

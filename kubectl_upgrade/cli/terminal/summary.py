@@ -1,7 +1,5 @@
 """Prints the summary of a run."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Tables that fit a terminal. Files and pipes get one line for each row, so that grep and awk find all its cells."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

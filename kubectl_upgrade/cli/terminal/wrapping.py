@@ -3,8 +3,6 @@
 A command is never split, because the user copies it. If it is wider than the terminal, the terminal folds it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

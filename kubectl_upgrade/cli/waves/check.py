@@ -1,7 +1,5 @@
 """`check --contexts` and `check --all-contexts`: one table for many clusters."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

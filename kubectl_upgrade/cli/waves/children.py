@@ -4,8 +4,6 @@ A child needs no start-up time and shares the parent's memory for the code. Fork
 parent never contacts a cluster itself. No child outlives the parent: it detaches, as on SIGTERM, when the parent dies.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import selectors
@@ -15,12 +13,10 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from threading import Thread
-from typing import Generic, NoReturn, Self, TypeVar
+from typing import NoReturn, Self
 
 from kubectl_upgrade.cli.main import keep_traceback
 from kubectl_upgrade.cli.terminal.output import notify
-
-T = TypeVar("T")
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 _CHUNK = 1 << 16
@@ -38,7 +34,7 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Exit(Generic[T]):
+class Exit[T]:
     """A child has exited."""
 
     name: str
@@ -63,7 +59,7 @@ class _Child:
     """by open pipe: an incomplete line, or the result so far"""
 
 
-class Children(Generic[T]):
+class Children[T]:
     """The running children. Leaving the `with` block detaches those that are left, and waits for them."""
 
     def __init__(self) -> None:

@@ -1,7 +1,5 @@
 """Progress of work that is repeated for each plan of a wave."""
 
-from __future__ import annotations
-
 import time
 
 from kubectl_upgrade.cli.terminal.output import notify

@@ -1,14 +1,11 @@
 """Reads a directory of plans. File names are untrusted input: they choose a context and an ssh configuration."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import stat
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeAlias
 
 from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
 from kubectl_upgrade.cli.plan_file import plan_bytes
@@ -19,9 +16,9 @@ from kubectl_upgrade.model.text import natural_sort_key, several, some_of
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_checked
 
-Load: TypeAlias = Callable[[bytes, str], Plan]
+type Load = Callable[[bytes, str], Plan]
 # gets each valid plan with the bytes of its file
-Visit: TypeAlias = Callable[["Member", Plan, bytes], None]
+type Visit = Callable[[Member, Plan, bytes], None]
 
 _PLAN_FILE = re.compile(r"(?P<context>.+?)(\.upgrade)?\.(yaml|yml|json)", re.DOTALL)
 _WRITE_ONE = "`kubectl upgrade-cp plan --context NAME -o DIR/NAME.upgrade.yaml` writes the plan of one cluster"

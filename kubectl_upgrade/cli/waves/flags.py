@@ -1,20 +1,18 @@
 """Flags that are only for a directory of plans, and flags that cannot be used with one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.model.errors import UsageError
 
-Parallel: TypeAlias = Annotated[
+Parallel = Annotated[
     int | None,
     typer.Option("--parallel", min=1, metavar="N", help="For a directory: run N clusters at a time.  [default: 1]"),
 ]
-MaxFailures: TypeAlias = Annotated[
+MaxFailures = Annotated[
     int | None,
     typer.Option(
         "--max-failures",

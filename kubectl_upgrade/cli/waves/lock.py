@@ -1,7 +1,5 @@
 """Keeps two commands on one machine from running the same directory, which would exceed `--parallel`."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import select

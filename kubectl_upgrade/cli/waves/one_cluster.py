@@ -1,12 +1,9 @@
 """What the child process of one cluster does, and the state that it reports to the parent."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
-from typing import TypeAlias
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify, print_error
@@ -29,7 +26,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import World
 
 # runs one plan, as the command does for a single file. `apply` returns its sentence about workloads
-Work: TypeAlias = Callable[[World, Plan], str | None]
+type Work = Callable[[World, Plan], str | None]
 
 _UNCHANGED: dict[type[UpgradeError], State] = {
     PreflightError: "blocked",

@@ -1,7 +1,5 @@
 """`apply DIR` and `prepare DIR`: check the whole wave, ask once, run its clusters, and print how each has ended."""
 
-from __future__ import annotations
-
 import gc
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Runs the clusters of a wave, each in a child process, and prints their output under their context's name."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import time

@@ -1,7 +1,5 @@
 """`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names and size."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`status DIR`: one table for all clusters of a wave."""
 
-from __future__ import annotations
-
 import select
 import sys
 from pathlib import Path

@@ -1,12 +1,9 @@
 """Reads many clusters at once, in this process, and changes nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify
@@ -18,8 +15,6 @@ from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.operations.wave_state import ClusterState, cluster_state
 from kubectl_upgrade.world.kubeconfig import files_read_once
 
-T = TypeVar("T")
-
 _AT_ONCE = 32
 
 
@@ -29,13 +24,13 @@ def survey(wave: Wave, connection: Connection, campaign: str = "") -> dict[str, 
     return ask_each(list(members), lambda context: _state(members[context], connection, campaign), _AT_ONCE)
 
 
-def ask_each(contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+def ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
     """Call `ask` for each context, and print the progress. The answers are in the order of the contexts."""
     with files_read_once():
         return asyncio.run(_ask_each(contexts, ask, at_once))
 
 
-async def _ask_each(contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+async def _ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
     answers: dict[str, T] = {}
     asking: dict[str, None] = {}
     queue = iter(contexts)

@@ -1,7 +1,5 @@
 """The state of a wave's clusters: as a table for people, and as data for programs."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,11 +1,9 @@
 """Reads a plan's state in a campaign from the cluster alone, and decides whether `apply` has anything to do."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from http import HTTPStatus
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
@@ -42,7 +40,7 @@ __all__ = [
 _RESTART_SECONDS = 600
 
 # docs/reference/output.md explains each of them
-State: TypeAlias = Literal[
+type State = Literal[
     "pending",
     "running",
     "waiting",

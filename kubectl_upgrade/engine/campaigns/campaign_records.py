@@ -1,7 +1,5 @@
 """What a run writes for the next client of its campaign: why it stopped, and how it ended."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, write_result

@@ -1,7 +1,5 @@
 """The Lease upgrade-cp-last, which keeps the results of campaigns after their runs have released the lock."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

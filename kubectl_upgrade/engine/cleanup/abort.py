@@ -1,7 +1,5 @@
 """Abort a stopped run: this machine's own, or another one whose id and plan are given."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubectl_upgrade.engine.cleanup.after_abort import report_remaining_state

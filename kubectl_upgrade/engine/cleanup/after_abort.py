@@ -1,7 +1,5 @@
 """Reports the state of the cluster after an abort, and the commands that finish the upgrade or roll it back."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Remove what a run has set: cordons and labels, and at its end also fences, records, scripts and its lock."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
@@ -122,7 +120,7 @@ async def _remove_lease(run: Run, name: str) -> None:
         held = await run.api(lambda: lock.holder(cluster))
         owner = cluster if held is None else run.cluster
         await run.api(lambda: owner.delete(path, uid=there["metadata"]["uid"]))
-    except (NotFoundError, ConflictError):
+    except NotFoundError, ConflictError:
         return
     except ApiError as error:
         if name != BASELINE_NAME:  # the lock owns that one, so it is garbage-collected

@@ -1,7 +1,5 @@
 """Says how to get past a required admission webhook that is down. Only the user may weaken a webhook."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX

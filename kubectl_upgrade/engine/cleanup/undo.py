@@ -1,7 +1,5 @@
 """Reverts what an aborted run changed on nodes and in the cluster, or reports what remains."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Handles the nodes that a run does not finish: they cannot be drained, leave the cluster, or stay cordoned."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.nodes import node_object
@@ -45,7 +43,7 @@ async def reason_to_leave_out(run: Run, target: Target) -> str:
         node = node_object(await run.api(lambda: run.world.cluster.get(path), _LEFT_SECONDS))
     except NotFoundError:
         return LEFT
-    except (AccessError, KeyError, ValueError):
+    except AccessError, KeyError, ValueError:
         return ""  # the first error matters more
     if node.uid != target.uid:
         return REPLACED

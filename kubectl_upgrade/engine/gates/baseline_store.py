@@ -3,8 +3,6 @@
 The baseline is not in the lock, because that is read before every change.
 """
 
-from __future__ import annotations
-
 import zlib
 from dataclasses import replace
 from itertools import accumulate
@@ -105,7 +103,7 @@ def decode_baseline(text: str) -> Baseline | None:
             )
             for entry in stored.workloads
         }
-    except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
+    except ValueError, IndexError, zlib.error, msgspec.MsgspecError:
         return None
     return Baseline(
         entries=served,

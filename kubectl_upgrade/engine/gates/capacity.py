@@ -1,7 +1,5 @@
 """Keeps the number of unavailable workers of a pool within maxUnavailable."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The condition for stopping a control plane node: etcd and the other API servers keep working without it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.facts.nodes import read_node

@@ -1,7 +1,5 @@
 """Stops the run for a worker whose Node was deleted, unless there is evidence that the run has not broken it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Lets a run follow the readiness of workloads, and keeps their outages in its journal. This stops nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The conditions for starting a drain: the maintenance window, the stage's drain limit, and other drains."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

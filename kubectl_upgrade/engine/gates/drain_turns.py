@@ -1,11 +1,8 @@
 """Lets nodes whose drains would block each other take turns, before they are cordoned."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
@@ -19,7 +16,7 @@ from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.workloads.holds import blocking_operator
 
 # the number of a node's pods that each PodDisruptionBudget selects, as it was just before the drain
-Needs: TypeAlias = "Mapping[Pdb, int]"
+type Needs = Mapping[Pdb, int]
 # this polls only the run's own state
 _POLL_SECONDS = 1.0
 

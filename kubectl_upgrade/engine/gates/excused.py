@@ -1,7 +1,5 @@
 """Gives the rules of `workloads/excuses` the state of the run, and keeps their results in the run's baseline."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any

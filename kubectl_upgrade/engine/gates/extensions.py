@@ -1,7 +1,5 @@
 """Predicts how far the pods of a node may extend its timeouts, so that a maintenance window can allow for that."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.run import Run

@@ -4,8 +4,6 @@ A node's `Phase` says how far an earlier apply has taken it: UNTOUCHED, PREPARED
 DISRUPTED (it is cordoned, or something was restarted) or DONE. A half-done node is exempt from some conditions.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.gates.capacity import node_of, require_nobody_else, wait_for_capacity
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.gates.drain_gate import is_drained, require_drain_limit

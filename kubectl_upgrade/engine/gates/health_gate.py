@@ -1,7 +1,5 @@
 """Compares the whole cluster with the baseline: before control planes and batches of workers, and before every exit."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ A Node's Ready condition is no proof. A restarted kube-controller-manager first 
 every Node a new node-monitor-grace-period, which a cluster may have raised to minutes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import NamedTuple

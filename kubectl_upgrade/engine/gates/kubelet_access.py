@@ -4,8 +4,6 @@ Otherwise `kubectl logs`, `exec` and `port-forward` fail, although every pod sta
 control plane node with admin.conf, which selects the API server and needs no permission of the operator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus

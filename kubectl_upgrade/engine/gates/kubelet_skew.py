@@ -1,7 +1,5 @@
 """The condition for starting a hop: it leaves no kubelet too many minor versions behind."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.run_state.history import non_disruptive_stages
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes

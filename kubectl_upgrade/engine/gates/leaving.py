@@ -1,7 +1,5 @@
 """Recognizes workers that somebody else is retiring, so that the run waits for them to leave instead of stopping."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from functools import partial

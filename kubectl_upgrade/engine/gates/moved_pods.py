@@ -4,8 +4,6 @@ The wait cannot end while one of those pods is not Ready, so in between it polls
 but never ends one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf

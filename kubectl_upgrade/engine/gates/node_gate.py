@@ -5,8 +5,6 @@ that record, and an *excuse* is a reason why it is not the run's fault. `_NodeCo
 `Recovery` repeats that comparison until they are gone. Start reading at `require_nodes_recovered`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Keeps the record of each unfinished node in an annotation of its Node, where any client of the run finds it."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass, field

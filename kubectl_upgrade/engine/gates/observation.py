@@ -1,7 +1,5 @@
 """Keeps a run from ending before the effects of its last disruptive steps can have shown."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from math import ceil
 

@@ -8,8 +8,6 @@ A node's record is *unfinished* until the node has passed its gate. The node is 
 and *inherited* if an earlier apply left it so. It is *touched* from the end of its steps for the rest of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

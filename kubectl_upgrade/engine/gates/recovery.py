@@ -4,8 +4,6 @@ A *regression* is a workload that is less healthy than before the run. The calle
 them. `Recovery` repeats it in *rounds* of about 30 seconds, and decides after each round whether to keep waiting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Takes the snapshots before and after a run, and records their comparison as the run's result."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The condition for rolling back control planes: no kubelet may be newer than an API server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.run import Run

@@ -3,8 +3,6 @@
 Each of them requires three successes in a row. They count the same series instead of starting one each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """What the nodes in progress read together, so that their number does not multiply the load on the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """Encodes the snapshot from before a run. It is stored with the health baseline, so it survives a takeover."""
 
-from __future__ import annotations
-
 import zlib
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Sequence
@@ -97,7 +95,7 @@ def decode_snapshot(text: str) -> Snapshot | None:
         }
         devices = {device: dict(zip(nodes, amounts, strict=True)) for device, amounts in stored.devices}
         untainted = _nodes_at(stored.untainted, nodes)
-    except (ValueError, IndexError, zlib.error, msgspec.MsgspecError):
+    except ValueError, IndexError, zlib.error, msgspec.MsgspecError:
         return None
     return Snapshot(
         states={_safe(row[0]): State(*row[1:]) for row in stored.states},

@@ -1,7 +1,5 @@
 """Finds the pods that were restarted or replaced on nodes whose kubelet was upgraded without a drain."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 

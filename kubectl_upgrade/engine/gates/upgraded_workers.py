@@ -1,7 +1,5 @@
 """Verifies the upgraded workers before more start: they exist, are Ready, and pass the health gate."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Holds workers and control planes until they are expected to finish within their maintenance window."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from kubectl_upgrade.engine.gates.extensions import allowance, declared_extension

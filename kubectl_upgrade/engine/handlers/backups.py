@@ -1,7 +1,5 @@
 """Downloads a run's backups from the nodes, and lists those that remain on the nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

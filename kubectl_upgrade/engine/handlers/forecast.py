@@ -1,7 +1,5 @@
 """Runs the step forecast-drains, for `prepare` and for `apply`."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace

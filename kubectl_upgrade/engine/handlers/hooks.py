@@ -1,7 +1,5 @@
 """Run the operator's hooks: around a planned drain or hop, and when a node is uncordoned otherwise."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 

@@ -1,7 +1,5 @@
 """Tells the operator how to continue before a run reboots the machine that the client runs on."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import machine

@@ -1,7 +1,5 @@
 """Confirms before a drain that the node still has its prepared images: a kubelet deletes unused ones to free space."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_of_hop
 from kubectl_upgrade.facts.probe_hosts import probe_hosts

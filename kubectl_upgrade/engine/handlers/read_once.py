@@ -1,7 +1,5 @@
 """Passes on what one trial of the control plane has read, so that other nodes need not read the same objects again."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.model.read_proof import PROOF, PROOF_PREFIX

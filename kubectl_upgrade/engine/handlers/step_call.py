@@ -3,13 +3,11 @@
 Two guards keep other clients out: the *lock* is a Lease in the cluster, and the *fence* is a file on each node.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Generic, TypeVar, cast
+from typing import cast
 
 from kubectl_upgrade.engine.remote.actions import ActionRunner, Attend
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
@@ -29,11 +27,9 @@ from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 
-S_co = TypeVar("S_co", bound=Step, covariant=True)
-
 
 @dataclass(slots=True)
-class StepCall(Generic[S_co]):
+class StepCall[S: Step]:
     """A planned step on its target, as the functions in the step table receive it."""
 
     past: PastActions
@@ -49,8 +45,8 @@ class StepCall(Generic[S_co]):
         return self.past.run
 
     @property
-    def step(self) -> S_co:
-        return cast("S_co", self.planned.step)
+    def step(self) -> S:
+        return cast("S", self.planned.step)
 
     @property
     def id(self) -> StepId:

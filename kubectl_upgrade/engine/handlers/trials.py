@@ -1,7 +1,5 @@
 """Runs a trial, and records in the journal the differences that it has rendered."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from itertools import product

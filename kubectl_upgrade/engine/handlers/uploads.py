@@ -1,7 +1,5 @@
 """Runs upload-files: offers a node its files, uploads those that it lacks, and lets it import the images."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ A *hop* takes the cluster to one version, and a *stage* runs a list of steps on 
 the uids of the plan's workers that are skipped as gone, and `limits` has the flags `--only` and `--pause-after`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.gates.health_gate import require_health_at_end, require_health_at_stop
@@ -153,7 +151,7 @@ async def _report_joined(run: Run) -> None:
         outdated = [node for node in workers if node.uid not in planned_uids and node.kubelet < run.plan.cluster.to]
         # The node of a Cluster API Machine is upgraded by its controller, so a new plan would not help it.
         owned = objects_of_cluster(await read_machines(run.world.cluster), nodes).owners if outdated else {}
-    except (AccessError, PreflightError):
+    except AccessError, PreflightError:
         return  # not worth a failure: the plan is done
     joined = [f"{node.name} ({node.kubelet})" for node in outdated if node.name not in owned]
     if joined:

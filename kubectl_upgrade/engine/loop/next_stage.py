@@ -1,7 +1,5 @@
 """Saves time by letting nodes of the next stage run their first, non-disruptive steps during a step of this one."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """While the API server is down, uses ssh to finish the actions of the control plane that is in progress."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 

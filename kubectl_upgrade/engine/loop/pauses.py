@@ -1,7 +1,5 @@
 """Soaks and pauses after a stage, where the plan or --pause-after asks for it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.campaigns.campaign_records import state_after
 from kubectl_upgrade.engine.gates.health_gate import require_health_at_stop
 from kubectl_upgrade.engine.gates.upgraded_workers import require_canary

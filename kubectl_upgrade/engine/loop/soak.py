@@ -3,8 +3,6 @@
 A drain empties a canary and nothing moves pods back, so a soak may test no application at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

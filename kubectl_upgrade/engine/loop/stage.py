@@ -4,8 +4,6 @@ A *stage* is a list of steps, and a *target* is what they run on: usually a node
 MachineDeployment. A `StageTarget` is one target in one stage; as a string, it is that pair's key in the run's history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext
 from typing import Literal

@@ -3,8 +3,6 @@
 A `Handling` is a row of `step_table.py`. It adds functions that the engine calls before, around or after certain steps.
 """
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from functools import partial
 from typing import Any

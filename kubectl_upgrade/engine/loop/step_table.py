@@ -3,12 +3,10 @@
 The table belongs to the engine and not to the plan, so a plan that contains a step cannot omit its gates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
@@ -44,11 +42,9 @@ from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
-S = TypeVar("S", bound=Step)
-
 
 @dataclass(frozen=True, slots=True)
-class Handling(Generic[S]):
+class Handling[S: Step]:
     """One row of the table. The functions are listed in the order in which the loop calls them."""
 
     steps: type[S] | tuple[type[S], ...]

@@ -4,8 +4,6 @@ The node waits for its *turn* in its pool's queue, and then at its *gate* until 
 records what the node runs, performs the steps, and waits until everything that was recorded is back.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
@@ -78,7 +76,7 @@ async def _skipping_if_necessary(run: Run, visit: Visit) -> AsyncIterator[None]:
     stage_target = visit.past.stage_target
     try:
         yield
-    except (LockedError, StoppedError):
+    except LockedError, StoppedError:
         raise
     except NodeSkippedError as skipped:
         await skip_node(run, visit.past, skipped)

@@ -5,8 +5,6 @@ Before any step, the client checks two guards against other clients. The *lock* 
 *fence* is a file on the node that names the only client that may change it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field

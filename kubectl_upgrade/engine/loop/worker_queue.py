@@ -1,7 +1,5 @@
 """Give the workers of a stage their turns in order, and let the next ones prepare while others are upgraded."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence

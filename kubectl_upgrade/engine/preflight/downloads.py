@@ -1,7 +1,5 @@
 """Verifies that a plan's uploads are possible, and reach every node. A run that has begun only gets warnings."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.handlers.uploads import downloads_of
 from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.errors import PlanError, UpgradeError

@@ -1,7 +1,5 @@
 """Compare a cluster with its plan, and run the checks."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -3,20 +3,16 @@
 Their result holds unless another run has taken the lock, changed the cluster and ended in the meantime.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import World
 
-T = TypeVar("T")
 # no run that changes a cluster holds its lock for less time than this
 _SHORTEST_RUN = timedelta(seconds=10)
 _EVERY_SECONDS = 4.0
@@ -34,7 +30,7 @@ class LockWatch:
         """Whether no other run can have started and ended since the watch began."""
         return not self.was_held and timedelta(0) <= now - self.free_at <= _SHORTEST_RUN
 
-    async def during(self, world: World, checks: Awaitable[T]) -> T:
+    async def during[T](self, world: World, checks: Awaitable[T]) -> T:
         """Keep reading the lock until the checks are done, and return their result."""
         watching = asyncio.create_task(self._watch(world))
         try:

@@ -1,7 +1,5 @@
 """Refuses a plan that would evict the pod in which `apply` itself runs."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api

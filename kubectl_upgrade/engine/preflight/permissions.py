@@ -1,7 +1,5 @@
 """Checks before a run that the user has every RBAC permission that the plan needs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Find a run that another client started, to resume it or to end it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -8,14 +8,11 @@ An attempt has either *exited* with a code, or was *interrupted* by a reboot or 
 cases the next attempt starts. An action that *ends* itself early, on request or to protect its node, has exited.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeAlias, TypeVar
 
 from kubectl_upgrade.engine.remote.output import Printed
 from kubectl_upgrade.engine.remote.stop_requests import forwarding_stop
@@ -33,10 +30,9 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Clock, Fence, Machine, Nodes, UnitStatus
 
-T = TypeVar("T")
-StillRuns: TypeAlias = Callable[[], Awaitable[bool]]
+type StillRuns = Callable[[], Awaitable[bool]]
 """Waits a moment, and returns False once the action has ended, or has passed its time limit."""
-Attend: TypeAlias = Callable[[StillRuns], Awaitable[None]]
+type Attend = Callable[[StillRuns], Awaitable[None]]
 """The client's part of an action that needs one. It is called after each start of the action."""
 _WAIT_SECONDS, _POLL_SECONDS = 30, 2  # how long one request waits for a unit: normally, and while attending it
 # if one action is interrupted this often, an operator has to investigate
@@ -223,7 +219,7 @@ class ActionRunner:
                     fix=f"check `journalctl -u {unit}` on the node; run {self.command} again to attach to it",
                 ).with_output(self.printed.text, self._output_path(unit))
 
-    async def _retry_unreachable(self, call: Callable[[], Awaitable[T]], action: Action, back_by: float | None) -> T:
+    async def _retry_unreachable[T](self, call: Callable[[], Awaitable[T]], action: Action, back_by: float | None) -> T:
         """Retry a call while the node is unreachable. The action keeps running without a connection.
 
         `back_by` is the deadline for a rebooting node to become reachable again. Raises StepError after it.

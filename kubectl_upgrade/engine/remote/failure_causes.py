@@ -7,8 +7,6 @@ reaches the operator.
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Container, Mapping, Sequence
 from contextlib import asynccontextmanager

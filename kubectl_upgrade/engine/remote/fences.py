@@ -1,7 +1,5 @@
 """Fence nodes: a fenced node accepts actions from this run only."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -135,7 +133,7 @@ async def _annotate(run: Run, node: NodeObject) -> None:
     body = {"metadata": {"uid": node.uid, "annotations": said}}
     try:
         await run.api(lambda: run.cluster.patch(f"/api/v1/nodes/{node.name}", body))
-    except (NotFoundError, ConflictError):
+    except NotFoundError, ConflictError:
         return  # it has left the cluster
 
 

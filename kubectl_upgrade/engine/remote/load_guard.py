@@ -4,8 +4,6 @@ These nodes are usually alike, so work that has overloaded one of them would ove
 compared only with its own earlier state, so a cluster that was already unhealthy or slow is not held up.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.engine.remote.actions import ActionRunner, Attend, WorkEndedError

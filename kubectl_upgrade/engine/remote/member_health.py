@@ -1,11 +1,9 @@
 """The health of single control plane nodes, for comparing it before and after work that loads them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import inf
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.facts import HostFacts
@@ -13,7 +11,7 @@ from kubectl_upgrade.model.quorum import apiserver_problem
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, Machine, Nodes
 
-Component: TypeAlias = Literal["etcd", "apiserver"]
+type Component = Literal["etcd", "apiserver"]
 _COMPONENTS: tuple[Component, ...] = ("etcd", "apiserver")
 # much slower than before: by this factor, plus these seconds
 _SLOWER_FACTOR, _SLOWER_SECONDS = 2, 2

@@ -1,7 +1,5 @@
 """The output of an action or hook: forwarded line by line, and kept for error messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Handles nodes that a run reboots. They are unreachable for a while, and some never recover."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The journal entries and events around a step of an upgrade or a repair, and what is saved after its failure."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Asks a node to end a trial or a forecast: after Ctrl-C, when the client is terminated, and for `abort`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress

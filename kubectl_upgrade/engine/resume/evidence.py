@@ -1,7 +1,5 @@
 """Collects the evidence for a node's phase from the journal, its Node object and its systemd units."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field

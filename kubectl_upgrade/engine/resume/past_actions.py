@@ -1,7 +1,5 @@
 """Determines which actions of a run are done, from the records on its nodes and from its journal."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from itertools import takewhile
 

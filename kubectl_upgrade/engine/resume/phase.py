@@ -1,7 +1,5 @@
 """Decides how far a run has taken a node. The phase is never stored: `evidence.py` collects what it follows from."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum, auto
 

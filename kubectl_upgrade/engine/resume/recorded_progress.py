@@ -1,7 +1,5 @@
 """Recovers how far a run has come from its records on the nodes, for a client whose journal is incomplete."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.engine.remote.actions import unit_stem

@@ -4,8 +4,6 @@ Commands send it before they import the checks, the steps and the planner, becau
 refused connection does. This module therefore imports none of them.
 """
 
-from __future__ import annotations
-
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR

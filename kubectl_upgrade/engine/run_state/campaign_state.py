@@ -1,7 +1,5 @@
 """A campaign as the operator names it, and the state of its run as the lock records it."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable

@@ -1,11 +1,8 @@
 """A long wait looks at the control plane first: what it waits for may only be a symptom of a broken component."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from math import inf
-from typing import TypeVar
 
 from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.engine.run_state.history import History
@@ -15,7 +12,6 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World
 
-T = TypeVar("T")
 # before a wait's first look, and between two looks of any waits
 _LOOK_SECONDS = 40
 
@@ -48,7 +44,7 @@ class ControlPlaneWatch:
     _looked_at: float = -inf
     _reported: set[tuple[str, str]] = field(default_factory=set)
 
-    def during(self, poll: Callable[[], Awaitable[T]], step: StepId | None = None) -> Callable[[], Awaitable[T]]:
+    def during[T](self, poll: Callable[[], Awaitable[T]], step: StepId | None = None) -> Callable[[], Awaitable[T]]:
         """The poll of a wait that begins now, with a look at the control plane whenever one is due."""
         clock = self.world.clock
         began = clock.monotonic()

@@ -3,11 +3,9 @@
 The names of these classes and their fields are the output of `--progress json`: do not rename them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.planfile.ids import StepId
 
@@ -103,8 +101,8 @@ class Note:
     line: str
 
 
-Event: TypeAlias = (
+type Event = (
     Estimate | StageBegins | TargetBegins | TargetEnds | StepBegins | StepSays | StepWaits | StepEnds | ApiAsked | Note
 )
 
-Watch: TypeAlias = Callable[[Event], None]
+type Watch = Callable[[Event], None]

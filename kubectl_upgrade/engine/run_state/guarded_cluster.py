@@ -1,15 +1,11 @@
 """The cluster as steps see it: a change requires the run's lock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from kubectl_upgrade.engine.run_state.lock import require
 from kubectl_upgrade.world import Cluster, Fence, Json
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +23,7 @@ class GuardedCluster:
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> list[Json]:
         return await self.inner.list(path, labels=labels, fields=fields)
 
-    async def list_mapped(
+    async def list_mapped[T](
         self,
         path: str,
         keep: Callable[[Json], T | None],

@@ -1,7 +1,5 @@
 """The progress of a run, according to its journal. If the journal is lost, the nodes and the cluster have it too."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field

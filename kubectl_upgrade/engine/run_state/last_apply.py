@@ -1,7 +1,5 @@
 """What the lock and the journal record about a run's latest `apply`, for `status`. No decision of a run reads it."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import asdict, dataclass, field, replace

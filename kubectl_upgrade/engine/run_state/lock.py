@@ -1,12 +1,9 @@
 """The cluster's lock: a Lease that no other run may overwrite. It is read again before every change."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from typing import TypeAlias
 
 import msgspec
 
@@ -18,7 +15,7 @@ from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundErr
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
 from kubectl_upgrade.world import Cluster, Fence, Json
 
-_Annotate: TypeAlias = Callable[["Holder"], Mapping[str, str]]
+type _Annotate = Callable[[Holder], Mapping[str, str]]
 
 _RUN, _EPOCH, _PLAN = "upgrade-cp/run", "upgrade-cp/epoch", "upgrade-cp/plan"
 _NONCE, _SINCE, _STEP = "upgrade-cp/nonce-sha256", "upgrade-cp/since", "upgrade-cp/step"

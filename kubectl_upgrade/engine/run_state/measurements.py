@@ -1,17 +1,15 @@
 """The results of the availability probe according to a journal, and the periods that they do not cover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from itertools import pairwise
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model import journal_event
 
-Kind: TypeAlias = Literal["reads", "writes"]
-Reason: TypeAlias = Literal[
+type Kind = Literal["reads", "writes"]
+type Reason = Literal[
     "another client",
     "between applies",
     "client interrupted",

@@ -1,7 +1,5 @@
 """Shares one list of all Nodes between many callers."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.workloads.shared_list import SharedList

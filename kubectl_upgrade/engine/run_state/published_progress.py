@@ -1,7 +1,5 @@
 """Writes into the lock how far a run has come and why it has stopped, so that `status` works on any machine."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 

@@ -1,10 +1,7 @@
 """Retries API and ssh calls that get no response, and polls conditions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TypeVar
 
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import (
@@ -19,7 +16,6 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.world import Clock
 from kubectl_upgrade.world.pending import track_retries
 
-T = TypeVar("T")
 # a single success may come from an API server that is about to stop, or from a cache
 GOOD_ANSWERS = 3
 # between the starts of two polls; short, because a run waits hundreds of times
@@ -88,7 +84,9 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
             await clock.sleep(max(0.0, asked + _AGAIN_SECONDS - clock.monotonic()))
 
 
-async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
+async def retry_api[T](
+    clock: Clock, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS
+) -> T:
     """Retry an idempotent API call while the API server is unreachable, fails (5xx) or is overloaded (429).
 
     On timeout, raises the last error. Other 4xx errors are raised immediately, except those from an API server that is
@@ -99,7 +97,7 @@ async def retry_api(clock: Clock, call: Callable[[], Awaitable[T]], limit_second
         while True:
             try:
                 return await call()
-            except (NotFoundError, ConflictError):
+            except NotFoundError, ConflictError:
                 raise
             except ApiError as error:
                 if error.starting:
@@ -119,7 +117,7 @@ def unanswered(error: ApiError) -> bool:
     return error.status in {0, _TOO_MANY_REQUESTS} or error.status >= _SERVER_ERRORS
 
 
-async def retry_ssh(
+async def retry_ssh[T](
     clock: Clock,
     call: Callable[[], Awaitable[T]],
     limit_seconds: float = NODE_PATIENCE_SECONDS,
@@ -146,7 +144,7 @@ async def retry_ssh(
             await clock.sleep(2.0)
 
 
-async def run_limited(do: Callable[[T], Awaitable[object]], items: Iterable[T], at_once: int = 32) -> None:
+async def run_limited[T](do: Callable[[T], Awaitable[object]], items: Iterable[T], at_once: int = 32) -> None:
     """Call `do` for each item, in order. All items are tried, even after a failure; then the first error is raised."""
     slots = asyncio.Semaphore(at_once)
 

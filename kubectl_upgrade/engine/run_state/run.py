@@ -1,11 +1,9 @@
 """One execution of a plan: the operator's options, and the state that all its targets share."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
@@ -28,8 +26,6 @@ from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, Machine, World
 from kubectl_upgrade.world.backup_directory import BackupDirectory
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,11 +175,11 @@ class Run:
         """The run's ID as it appears in labels, annotations and messages."""
         return self.fence.run[:8]
 
-    async def api(self, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
+    async def api[T](self, call: Callable[[], Awaitable[T]], limit_seconds: float = API_PATIENCE_SECONDS) -> T:
         """Make an idempotent API call, and retry it while the API server is unavailable."""
         return await retry_api(self.world.clock, self.control_plane_watch.during(call), limit_seconds)
 
-    def state(self, kind: type[T]) -> T:
+    def state[T](self, kind: type[T]) -> T:
         """What a feature remembers during this apply: the only instance of its class, created on first use."""
         if kind not in self._states:
             self._states[kind] = kind()

@@ -1,7 +1,5 @@
 """A test pod that is judged by its status in the API alone, so that no action has to run on its node."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
@@ -51,7 +49,7 @@ async def scheduled_pod(
     try:
         await scheduling.schedule(manifest, limit_seconds)
         yield scheduling, namespace
-    except (NoPodError, UnschedulableError, UpgradeError):
+    except NoPodError, UnschedulableError, UpgradeError:
         await scheduling.delete(namespace)
         raise
     await scheduling.delete(namespace)

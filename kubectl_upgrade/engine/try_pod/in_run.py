@@ -1,7 +1,5 @@
 """Which workers run the test pod, and what its failure means for the others."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace

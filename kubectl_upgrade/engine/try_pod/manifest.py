@@ -1,7 +1,5 @@
 """The test pod's manifest, and the taints that it tolerates."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Test pods that follow the stage with take-pod-baseline. They only run before the first change."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial

@@ -3,8 +3,6 @@
 Neither is enough alone: a policy may isolate the test pod, and an unready CNI pod may leave the network working.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart

@@ -1,7 +1,5 @@
 """Whether a node has started its test pod before the run, according to the API."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal
 

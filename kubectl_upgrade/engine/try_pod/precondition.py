@@ -1,7 +1,5 @@
 """Stops a run before its first change if the pods that its drains evict could not start, or would have no network."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A timeout or a failed lookup looks the same whether the node or the registry is 
 only if another one pulls the same image, both before and after its last attempts.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass

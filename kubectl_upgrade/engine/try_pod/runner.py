@@ -4,8 +4,6 @@ The action also runs if there is no pod, so that the node has a record of every 
 arguments: `pod UID`, `unschedulable`, or `skipped` and the words of the reason.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, replace

@@ -1,14 +1,11 @@
 """Creates a test pod through the API, waits for kube-scheduler to place it, and deletes it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
-from typing import TypeVar
 
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered, until
 from kubectl_upgrade.engine.try_pod.manifest import NAME_PREFIX, pod_name
@@ -18,7 +15,6 @@ from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE, TEST
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.world import Clock, Cluster, Json
 
-T = TypeVar("T")
 # for the test pod, and two more for pods that are being scheduled
 _FREE_SLOTS = 3
 _POLL_SECONDS = 0.5
@@ -144,7 +140,7 @@ class PodScheduling:
         if competes and nearly_full:
             raise NodeFullError("the node is at or near its maximum number of pods")
 
-    async def _unless_refused(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def _unless_refused[T](self, request: Callable[[], Awaitable[T]]) -> T:
         """Raise NoPodError if RBAC or admission refuses the request.
 
         An unreachable webhook counts as a refusal and is not retried, because its pod may be waiting for this node.
@@ -183,7 +179,7 @@ async def delete_test_pods(cluster: Cluster, clock: Clock, notify: Callable[[str
             path = f"{_pods_in(namespace)}/{metadata['name']}"
             try:
                 await retry_api(clock, partial(cluster.delete, path, uid=metadata["uid"]))
-            except (NotFoundError, ConflictError):
+            except NotFoundError, ConflictError:
                 continue
             except ApiError as error:
                 notify(f"the test pod {namespace}/{metadata['name']} could not be deleted: {error.message}")

@@ -1,10 +1,8 @@
 """Facts of a node. Each has a script, node/facts/NAME.sh, and a parser for what that prints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.facts.hosts import (
     certificates,
@@ -26,7 +24,7 @@ from kubectl_upgrade.facts.hosts import (
 )
 from kubectl_upgrade.world import FactOutput
 
-Asked: TypeAlias = Literal["all", "control-planes", "one-control-plane", "only-control-plane"]
+type Asked = Literal["all", "control-planes", "one-control-plane", "only-control-plane"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,5 @@
 """Parses the certificates on a node, mainly for their expiry dates."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from datetime import UTC, datetime
 from ipaddress import ip_address

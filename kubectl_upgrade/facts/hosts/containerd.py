@@ -1,7 +1,5 @@
 """A node's containerd, and the versions that its source offers."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser

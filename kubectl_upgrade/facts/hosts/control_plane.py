@@ -1,7 +1,5 @@
 """What runs on a control plane: its etcd member, API server and other components."""
 
-from __future__ import annotations
-
 import json
 import re
 from http import HTTPStatus
@@ -95,7 +93,7 @@ def _field(answer: str, name: str) -> str:
     """Empty unless the answer is a JSON object with this field."""
     try:
         return str(json.loads(answer)[name])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return ""
 
 

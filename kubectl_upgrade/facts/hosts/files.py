@@ -3,8 +3,6 @@
 They may hold secrets. Parsers keep only names and harmless values, and no error quotes a file's content.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The flags and feature gates of a node's kubelet and static pods, by the file that sets them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

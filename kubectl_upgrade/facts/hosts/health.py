@@ -1,7 +1,5 @@
 """Parses the facts `health` and `container-log`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime

@@ -1,7 +1,5 @@
 """What kubeadm has left on a node: its files, and the paths that its configuration names."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser

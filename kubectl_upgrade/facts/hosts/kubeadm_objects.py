@@ -1,7 +1,5 @@
 """What kubeadm would change in its API objects, and who set the current values."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

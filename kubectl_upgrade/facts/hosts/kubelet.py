@@ -1,7 +1,5 @@
 """A node's kubelet: its unit, how its configuration differs from kubeadm's, and the API server that it uses."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The configuration file, drop-ins and flags that a node's kubelet reads, and kubeadm's patches for that file."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,16 +1,12 @@
 """Parses the output of fact scripts. Each line is a key and its value, and keys may repeat."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import wraps
-from typing import TypeVar
 
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 
-T = TypeVar("T")
 # a file in base64, which may hold secrets
 _ENCODED = re.compile(r"(?<= )(?!/)[A-Za-z0-9+/]{16,}=*")
 
@@ -42,12 +38,12 @@ class Lines:
         return value == "yes"
 
 
-def parser(build: Callable[[Lines], T]) -> Callable[[FactOutput], T | Unknown]:
+def parser[T](build: Callable[[Lines], T]) -> Callable[[FactOutput], T | Unknown]:
     """Decorate the function that builds a fact from its script's lines, to take the script's whole output."""
     return wraps(build)(lambda output: read(output, build))
 
 
-def read(output: FactOutput, build: Callable[[Lines], T]) -> T | Unknown:
+def read[T](output: FactOutput, build: Callable[[Lines], T]) -> T | Unknown:
     """Builds the fact from the output; Unknown with the reason if the script failed or its output is not understood."""
     if output.exit_code != 0:
         said = " ".join(output.text.split())

@@ -1,7 +1,5 @@
 """A node's machine: its identity, operating system, clock, disks and services."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from math import isfinite
 from typing import Literal

@@ -1,7 +1,5 @@
 """The files in a node's directory of static pod manifests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

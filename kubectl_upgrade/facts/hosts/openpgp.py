@@ -3,8 +3,6 @@
 Signatures are not verified, so the result is only reported. On the node, apt decides what is valid.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator, Sequence

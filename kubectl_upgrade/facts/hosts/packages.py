@@ -1,7 +1,5 @@
 """The packages and images of Kubernetes that a node has, or can get."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterable, Sequence

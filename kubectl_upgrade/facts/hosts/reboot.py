@@ -1,7 +1,5 @@
 """Whether a node needs a reboot, and which of its current state would not survive one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import groupby

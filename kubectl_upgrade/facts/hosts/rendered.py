@@ -1,13 +1,11 @@
 """A node's static pod manifests, compared with what its kubeadm would write in their place."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubectl_upgrade.facts.hosts.files import first_document
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
@@ -139,7 +137,7 @@ def displayed_values(
 
 
 # name of a part, such as `--v` → its values: a flag may come more than once
-Parts: TypeAlias = dict[str, tuple[str, ...]]
+type Parts = dict[str, tuple[str, ...]]
 
 _MAX_PARTS = 2000
 _NAMED = {"volumes": "volume", "env": "env", "ports": "port"}

@@ -1,7 +1,5 @@
 """What runs of this tool have left on a node: fence, units, their output, and backups."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode
@@ -136,7 +134,7 @@ def saved_config_maps(lines: Lines) -> SavedConfigMaps:
             settings[name] = settings_of(name, config_map)
             if name == "kubeadm-config":
                 configuration = _configuration(config_map)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             settings[name] = Unknown(f"the backup's ConfigMap {name} is not JSON, or too large")
     return SavedConfigMaps(settings=settings, configuration=configuration, manifest_digests=manifest_digests(lines))
 

@@ -1,7 +1,5 @@
 """The image and the baseline of a worker's test pod."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser

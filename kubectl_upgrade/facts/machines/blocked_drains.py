@@ -1,7 +1,5 @@
 """Explains the blocked drain of a Machine. machine-controller does not say which PodDisruptionBudget blocks it."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from kubectl_upgrade.facts.forbidden import if_there

@@ -1,7 +1,5 @@
 """Sends the patches that will set new versions as dry runs, so that a refusal comes before any change."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Sequence

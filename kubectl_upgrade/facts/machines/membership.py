@@ -1,7 +1,5 @@
 """Finds the objects that belong to this cluster, and their Nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

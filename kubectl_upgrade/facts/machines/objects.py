@@ -1,7 +1,5 @@
 """Parses MachineDeployments, MachinePools, Clusters and Machines, and builds the patch that sets a version."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

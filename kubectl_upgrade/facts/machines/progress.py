@@ -1,7 +1,5 @@
 """Judges the rollout of a MachineDeployment or MachinePool by the Machines that it owns, and by their Nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

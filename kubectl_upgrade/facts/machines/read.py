@@ -1,11 +1,9 @@
 """Lists the objects of Cluster API and machine-controller, including those of other clusters."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeVar, cast
+from typing import cast
 
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.machines.objects import (
@@ -20,8 +18,6 @@ from kubectl_upgrade.facts.pods import controller
 from kubectl_upgrade.model.machines import ClusterApi, ClusterObject, DeploymentObject, MachineApi, MachineObject
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Cluster, Json
-
-T = TypeVar("T")
 
 # group → its versions that this tool knows, newest first
 _KNOWN = {"cluster.x-k8s.io": ("v1beta2", "v1beta1"), "cluster.k8s.io": ("v1alpha1",)}
@@ -46,7 +42,7 @@ class _Reading:
     api: str
     unread: list[str] = field(default_factory=list)
 
-    async def all(self, resource: str, read: Callable[[Json], T]) -> tuple[T, ...]:
+    async def all[T](self, resource: str, read: Callable[[Json], T]) -> tuple[T, ...]:
         group = self.api.partition("/")[0]
         asked = self.cluster.list_mapped(f"/apis/{self.api}/{resource}", read)
         objects = await if_there(asked, f"list {resource}.{group} in all namespaces")

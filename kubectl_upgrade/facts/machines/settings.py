@@ -1,7 +1,5 @@
 """Reads what decides how the controllers drain: control plane objects, and the flags of machine-controller."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Finds what delays a rollout: in conditions, in events, on new Nodes and in the drains of old ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Rules that make a plan safe. Every plan is checked against them before a node is touched, whoever wrote it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.connection_hold import only_a_single_apiserver_holds_connections
 from kubectl_upgrade.planfile.invariants.containerd import containerd_has_one_version, containerd_steps_are_in_order

@@ -1,7 +1,5 @@
 """Connections are held only where clients have no other API server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

@@ -1,7 +1,5 @@
 """A plan installs one version of containerd, which it has downloaded before."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

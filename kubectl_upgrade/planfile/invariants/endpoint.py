@@ -1,7 +1,5 @@
 """Control plane kubelets use the cluster's endpoint only while kubeadm runs, and only if it is available then."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem, Where

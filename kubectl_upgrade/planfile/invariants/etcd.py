@@ -1,7 +1,5 @@
 """etcd: all control planes have the same topology, and members get a required patch release before the hop."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 
@@ -9,7 +7,6 @@ from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
-from kubectl_upgrade.planfile.plan import Kind
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
@@ -180,5 +177,5 @@ def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Pro
             yield Problem((*hop.where, "stages"), message, "upgrade that member too")
 
 
-def _steps(hop: ResolvedHop, kind: type[Kind]) -> Iterator[tuple[int, Kind, ResolvedStage]]:
+def _steps[Kind: Step](hop: ResolvedHop, kind: type[Kind]) -> Iterator[tuple[int, Kind, ResolvedStage]]:
     return ((index, step, stage) for stage in hop.stages for index, step in stage.steps(kind))

@@ -1,7 +1,5 @@
 """Feature gates: a plan cannot turn a feature on or off by dropping its gate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

@@ -1,7 +1,5 @@
 """Hooks: each runs at the point that its name describes, and each name refers to one file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

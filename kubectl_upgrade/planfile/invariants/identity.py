@@ -1,7 +1,5 @@
 """Every node, pool and MachineDeployment of a plan has a unique name, uid and address."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv6Address
 

@@ -1,7 +1,5 @@
 """Maintenance runs on drained nodes, installs only downloaded updates, and does not upgrade Kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

@@ -1,7 +1,5 @@
 """The order within a hop: first kubeadm on every control plane, then kubelets. Each node is upgraded once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

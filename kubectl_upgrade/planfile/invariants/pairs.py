@@ -1,7 +1,5 @@
 """Steps that need other steps in their stage: a wait, a counterpart such as uncordon-node, or a drained node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

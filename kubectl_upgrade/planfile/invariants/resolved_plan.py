@@ -1,7 +1,5 @@
 """A plan with resolved targets, for the invariants: each stage knows its nodes and its location in the file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
@@ -9,7 +7,7 @@ from functools import cached_property
 from kubectl_upgrade.documents.problem import Where
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.plan import Hop, Kind, Plan, Stage
+from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import rolled_out, targets_of_hop
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
@@ -33,7 +31,7 @@ class ResolvedStage:
     def workers(self) -> tuple[Worker, ...]:
         return tuple(target for target in self.targets if isinstance(target, Worker))
 
-    def steps(self, *kinds: type[Kind]) -> Iterator[tuple[int, Kind]]:
+    def steps[Kind: Step](self, *kinds: type[Kind]) -> Iterator[tuple[int, Kind]]:
         """Steps of these classes, with their index in the stage."""
         return ((i, planned.step) for i, planned in enumerate(self.stage.steps) if isinstance(planned.step, kinds))
 

@@ -1,7 +1,5 @@
 """Rollback plans go back at most one minor version, restore backups, and handle kubelets before control planes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import fields
 

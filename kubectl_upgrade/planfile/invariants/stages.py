@@ -1,7 +1,5 @@
 """Stages: their names, their targets, and how many of these are upgraded at once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

@@ -1,7 +1,5 @@
 """Stored data: no API server loses a setting that it needs to read etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

@@ -1,7 +1,5 @@
 """The test pod comes after the last change to its worker."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem

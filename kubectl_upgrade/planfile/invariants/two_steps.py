@@ -1,7 +1,5 @@
 """Two-step upgrades: all control planes first emulate the previous minor version, and later all stop emulating."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

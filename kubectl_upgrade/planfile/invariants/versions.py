@@ -1,7 +1,5 @@
 """Each hop advances at most one minor version and starts where the previous one ends, and the steps reach `to`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields
 from itertools import pairwise

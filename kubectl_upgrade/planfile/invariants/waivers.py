@@ -1,7 +1,5 @@
 """Waivers: which checks may be waived, and which errors of kubeadm steps may ignore because of that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

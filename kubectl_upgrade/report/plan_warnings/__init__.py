@@ -1,7 +1,5 @@
 """The warnings of a plan's review, for which `validate --strict` fails. They depend only on the file and the date."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

@@ -4,8 +4,6 @@ The warning about a risk also stands for the edit that caused it, so that one --
 generated plan had that risk already, or if another stage causes it: whoever allowed it then meant something else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,12 +1,10 @@
 """A warning, and the names that warnings can have."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
-from typing import Literal, NamedTuple, TypeAlias, get_args
+from typing import Literal, NamedTuple, get_args
 
 # docs/reference/warnings.md describes each one. Users type them after --allow, so they are never renamed
-Kind: TypeAlias = Literal[
+Kind = Literal[
     "blocker",
     "expired-waiver",
     "no-backup",

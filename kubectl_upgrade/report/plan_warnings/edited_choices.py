@@ -1,7 +1,5 @@
 """Edits of stages and of the plan's options. Each is a warning, unless it is harmless or has a warning of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import MISSING
 from typing import Any, NamedTuple

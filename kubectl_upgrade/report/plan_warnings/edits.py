@@ -2,8 +2,6 @@
 cluster or because of a flag.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.model.text import some_of

@@ -1,7 +1,5 @@
 """Warns about soaks that will test no application. engine/loop/soak.py counts what they really test."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.model.text import some_of

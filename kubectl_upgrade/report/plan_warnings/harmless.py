@@ -1,7 +1,5 @@
 """The edits that get no warning. Every other edit gets one, including those of fields that are added later."""
 
-from __future__ import annotations
-
 import re
 
 from kubectl_upgrade.model.inventory import nodes_of

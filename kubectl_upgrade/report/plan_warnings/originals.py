@@ -5,8 +5,6 @@ checksum counts, so a wrong candidate cannot hide an edit. Files of older versio
 be restored unless an edited value came from a flag.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import combinations, islice, product

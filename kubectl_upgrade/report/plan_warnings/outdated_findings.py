@@ -1,7 +1,5 @@
 """Findings that accept a problem because a step of the plan solves it, in a plan that no longer has that step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry

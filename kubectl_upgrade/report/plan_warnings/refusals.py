@@ -1,7 +1,5 @@
 """The reasons for `apply` to refuse a plan that the file alone shows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

@@ -1,7 +1,5 @@
 """What a plan destroys, interrupts or leaves unfinished, and the checks that it waives."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

@@ -3,8 +3,6 @@
 The comparison is by node and by kind of step, so renaming, splitting or merging stages makes no difference.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

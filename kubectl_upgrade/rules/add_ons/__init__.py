@@ -1,7 +1,5 @@
 """The newest Kubernetes minor that each release of common add-ons supports, from `table.yaml`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import cache

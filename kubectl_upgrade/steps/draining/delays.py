@@ -1,7 +1,5 @@
 """Predicts what will delay a drain: PodDisruptionBudgets, and pods with long grace periods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

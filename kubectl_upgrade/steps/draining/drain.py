@@ -4,8 +4,6 @@ A step's fields are its options in the plan, and the manual is generated from th
 are in `evictions.py`. A cordon is annotated with the run's ID, so that a run never lifts somebody else's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import field
 from functools import partial

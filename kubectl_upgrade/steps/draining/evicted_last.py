@@ -1,7 +1,5 @@
 """Delays the evictions that take a workload down until the uncordon, so that they come after all others."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 

@@ -7,8 +7,6 @@ The drain works in *rounds*. Each one lists the node's pods and tries to evict t
 - It is *evicted last*, because it cannot run elsewhere and its workload would be down until the uncordon.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime

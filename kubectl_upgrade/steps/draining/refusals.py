@@ -1,7 +1,5 @@
 """Explains why the API refuses an eviction: which PodDisruptionBudget protects the pod, and what it lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -6,8 +6,6 @@ template's is being replaced, and making them equal again cancels that. A Deploy
 ReplicaSets, however often it is moved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
@@ -101,7 +99,7 @@ class Surge:
             await cluster.patch(
                 _path(name), {**_patch(None if _annotation(pod) else "true"), "metadata": preconditions}
             )
-        except (ConflictError, NotFoundError):
+        except ConflictError, NotFoundError:
             return self._hold(name, f"Deployment {name} has just changed")
         except ApiError as error:
             if error.status not in _REFUSALS or error.starting:

@@ -4,8 +4,6 @@ No other pod is evicted meanwhile. A pod that can only run on this node is there
 node whose work does not finish in time is uncordoned with all its pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

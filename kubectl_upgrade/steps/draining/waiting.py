@@ -1,7 +1,5 @@
 """Polls one part of a drain until it is done, or its WaitLimit has expired."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from kubectl_upgrade.model.errors import AccessError, StepError

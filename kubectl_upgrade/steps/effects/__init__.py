@@ -5,11 +5,9 @@ An entry is a pattern: `*` is any text, `{a,b}` is any of these, `[word]` is opt
 modules of this package have the entries for the shell libraries that several steps use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 
@@ -43,7 +41,7 @@ class Effect:
     """the special case in which it happens: `if the new kubelet fails`. Empty if any run may do it"""
 
 
-Effects: TypeAlias = Iterable[Effect]
+type Effects = Iterable[Effect]
 
 
 def command(line: str, note: str = "") -> Effect:

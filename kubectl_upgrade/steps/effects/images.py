@@ -1,7 +1,5 @@
 """What it changes to pull and to mount container images."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site, command, only, other
 

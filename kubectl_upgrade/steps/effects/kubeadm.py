@@ -1,7 +1,5 @@
 """What kubeadm changes, and what node/lib/kubeadm/kubeadm.sh does around it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, only, other
 

@@ -1,7 +1,5 @@
 """What it changes to download and install packages, in each package family. `family` is its name, such as `apt`."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, command, file, only
 

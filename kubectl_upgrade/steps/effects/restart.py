@@ -1,7 +1,5 @@
 """What it changes to restart a kubelet or a control plane's components."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other
 from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE

@@ -1,7 +1,5 @@
 """Whether a worker whose Node was deleted has simply left, or was broken by the run and then removed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf

@@ -1,7 +1,5 @@
 """Which losses somebody else's rollout explains: only those of a template that has never been seen to work."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubectl_upgrade.model.excuse import Excuse, Kind

@@ -1,7 +1,5 @@
 """Which failures a run answers for: those on its nodes, and those that follow a change of the control plane."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from math import inf

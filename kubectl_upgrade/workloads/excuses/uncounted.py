@@ -1,7 +1,5 @@
 """Losses that the health gate passes over, because they are intended or because it cannot judge them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubectl_upgrade.model.excuse import Excuse, Kind

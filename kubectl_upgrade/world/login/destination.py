@@ -1,7 +1,5 @@
 """The host that ssh connects to for each node, as `--ssh-to` defines it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """Asks ssh which settings apply to a host. It connects to nothing."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Sequence
 
@@ -18,6 +16,6 @@ def effective_config(arguments: Sequence[str], host: str) -> dict[str, str]:
             timeout=_TIMEOUT_SECONDS,
             check=True,
         ).stdout.decode(errors="replace")
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return {}
     return {keyword: value for keyword, _, value in (line.partition(" ") for line in printed.splitlines())}

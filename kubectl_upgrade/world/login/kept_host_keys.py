@@ -4,8 +4,6 @@ Each cluster has a directory, with a known_hosts file for each such host. Vagran
 other machines, so these files identify a host by its name in the ssh configuration.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from pathlib import Path

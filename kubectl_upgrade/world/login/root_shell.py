@@ -1,7 +1,5 @@
 """The commands that ssh runs on a node to get a root shell."""
 
-from __future__ import annotations
-
 SUDO_PROMPT = "upgrade-cp-sudo-prompt"
 IS_ROOT = "upgrade-cp-is-root"
 BEGIN = "upgrade-cp-begin"

@@ -1,7 +1,5 @@
 """The user's sudo password. It exists only in memory, and a wrong one is tried once."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import mmap
@@ -94,6 +92,6 @@ class SudoPassword:
         try:
             if self._lock_file is not None:
                 fcntl.lockf(self._lock_file, operation)
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             return False
         return True

@@ -3,8 +3,6 @@
 This only selects how a shell is started. Like any other machine, this one must then prove that it is the node.
 """
 
-from __future__ import annotations
-
 import os
 import pwd
 import socket

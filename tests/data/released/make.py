@@ -1,7 +1,5 @@
 """Writes the samples of a release with that release's own code; README.md says how to run it."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """Run single actions on a real control plane, without a plan."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextlib import contextmanager

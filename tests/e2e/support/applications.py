@@ -1,7 +1,5 @@
 """Observes the workloads of the layout `typical` during a run, as their users would."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import contextmanager, suppress
 

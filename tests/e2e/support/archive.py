@@ -1,7 +1,5 @@
 """Builds the standalone archive, once for all scenarios that use it."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tarfile

@@ -1,7 +1,5 @@
 """Runs the plugin while a test does something else, and prints its output as it arrives."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from contextlib import contextmanager

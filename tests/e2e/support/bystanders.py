@@ -1,7 +1,5 @@
 """Checks that a single control plane node and its clients do not suffer from what a test does."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What a rollback has to restore, in a form that can be compared."""
 
-from __future__ import annotations
-
 import json
 from difflib import unified_diff
 

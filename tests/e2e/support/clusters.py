@@ -1,7 +1,5 @@
 """Creates the cluster of a scenario."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

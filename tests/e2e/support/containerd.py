@@ -1,7 +1,5 @@
 """Clusters that are offered containerd 2, and what the scenarios that install it share."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """A client outside the cluster that writes numbered rows to the database of the layout `cilium`."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import time

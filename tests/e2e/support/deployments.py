@@ -1,7 +1,5 @@
 """Deployments of pause containers, by default in the namespace `default`."""
 
-from __future__ import annotations
-
 from bench.upgrade import workload
 from tests.lab.until import until
 

@@ -1,7 +1,5 @@
 """Applies plans that update and reboot nodes and run hooks, and kills the client at the worst moments."""
 
-from __future__ import annotations
-
 import re
 import signal
 from collections import Counter

@@ -1,7 +1,5 @@
 """Upgrades a cluster with several disturbances, and records what happens."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

@@ -1,7 +1,5 @@
 """Figures measured by the tests, printed at the end."""
 
-from __future__ import annotations
-
 import sys
 
 from bench.figures import Figure

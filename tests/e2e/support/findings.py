@@ -1,7 +1,5 @@
 """The findings of `check` on the lab's cluster, as sets for comparison."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The lab's required webhook for all of kube-system, and the commands that the plugin offers against it."""
 
-from __future__ import annotations
-
 from tests.lab import authority, hardened, services
 from tests.lab.host import run
 from tests.lab.until import until

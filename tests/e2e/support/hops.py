@@ -1,7 +1,5 @@
 """Upgrades a cluster from one real release to the next and back, and checks the results."""
 
-from __future__ import annotations
-
 import re
 from contextlib import contextmanager
 from itertools import pairwise

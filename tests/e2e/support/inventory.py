@@ -1,7 +1,5 @@
 """Every setting of a cluster that an upgrade could add, change or remove, as one flat mapping that can be compared."""
 
-from __future__ import annotations
-
 import yaml
 
 from tests.lab.lab import Lab

@@ -5,8 +5,6 @@ container, and the kernel of the lab's host may have no IPVS. A MutatingAdmissio
 copy of the ConfigMap from before the switch, which has iptables mode.
 """
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv4Address
 

@@ -1,7 +1,5 @@
 """Plans, runs and checks that are the same for keepalived as a service and as a static pod."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubectl_upgrade.planfile.read import load_checked

@@ -1,7 +1,5 @@
 """A user with only the rights in docs/samples/rbac.yaml and, on nodes, only one line of sudoers."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the Node objects of a cluster report."""
 
-from __future__ import annotations
-
 from tests.lab.lab import NODES
 
 

@@ -1,7 +1,5 @@
 """Runs the plugin as an operator does, and edits plans."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

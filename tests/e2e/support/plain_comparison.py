@@ -4,8 +4,6 @@ It imports nothing from the plugin. It looks a little earlier and later than the
 objects whose state was changing at the time. The two may disagree about those.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Observes the restart of a cluster's only control plane."""
 
-from __future__ import annotations
-
 import re
 
 from tests.lab.lab import Lab

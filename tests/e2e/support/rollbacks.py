@@ -1,7 +1,5 @@
 """Rollbacks that are tested with one control plane and with three."""
 
-from __future__ import annotations
-
 import sys
 
 import yaml

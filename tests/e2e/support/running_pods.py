@@ -1,7 +1,5 @@
 """Upgrades with `plan --no-drain`, and checks on the nodes that the pods keep their containers and their volumes."""
 
-from __future__ import annotations
-
 import json
 
 from tests.e2e.support.deployments import await_available, create_deployment

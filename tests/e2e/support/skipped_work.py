@@ -4,8 +4,6 @@ The plugin then warns and continues, so the scenario could pass without having t
 of actions from the nodes' disks, so it depends neither on how a test starts the plugin, nor on what the client reports.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Observes the trials of control planes from this machine, because a node in trouble may not accept a login."""
 
-from __future__ import annotations
-
 import re
 import signal
 import threading

@@ -9,13 +9,13 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from tests.lab.cache import Cache
 from tests.lab.minors import Release
 from tests.lab.versions import Version
 
-Format: TypeAlias = Literal["deb", "rpm"]
+type Format = Literal["deb", "rpm"]
 
 FILES = Path(__file__).parents[1] / "files/deb"
 UNITS = "usr/lib/systemd/system"

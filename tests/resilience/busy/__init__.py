@@ -5,8 +5,6 @@ causes harm. With --add-ons, every node is rebooted, and a harmless run must nei
 Rollout down.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import os

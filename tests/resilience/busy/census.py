@@ -1,7 +1,5 @@
 """Records the true state of a simulated cluster before a run and at its end, without going through its API."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 from kubectl_upgrade.simulation import objects

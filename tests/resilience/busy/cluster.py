@@ -1,7 +1,5 @@
 """A simulated cluster with many applications, which remembers who has broken what."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What the kubelet and the CronJob controller do in a busy cluster, beyond the product's own simulation."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from kubectl_upgrade.simulation import objects

@@ -1,7 +1,5 @@
 """Harm that has to stop the run that causes it: through the control plane, a kubelet, a reboot or a drain."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubectl_upgrade.simulation import objects

@@ -1,7 +1,5 @@
 """Harm that looks like somebody else's fault. Each case would abuse one of the gate's excuses if that were wider."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault

@@ -1,7 +1,5 @@
 """Judges a run by what really happened. It must not import the product, whose reasoning it would then share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

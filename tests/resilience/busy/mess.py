@@ -1,7 +1,5 @@
 """What is already wrong with a cluster before the run. None of it is a reason to stop."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
 from tests.resilience.busy.cluster import BUGGY, ROLLBACK
 from tests.resilience.busy.controllers import exit_repeatedly, record_restarts

@@ -4,7 +4,6 @@ Only the seeds whose harm could abuse that excuse are tried, and only until one 
 """
 
 # ruff: noqa: SLF001 - private functions are weakened, too
-from __future__ import annotations
 
 import argparse
 import inspect

@@ -1,7 +1,5 @@
 """Generates one run from a seed: a mess before it, what others do meanwhile, and for odd seeds a harm."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

@@ -1,7 +1,5 @@
 """What people and controllers do during the run. None of it is a reason to stop. The rates are assumptions."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects

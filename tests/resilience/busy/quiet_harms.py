@@ -1,7 +1,5 @@
 """Harm after which every controller still has the Ready pods that it wants. Only the result can name it."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation.api_paths import PODS
 from tests.resilience.busy.controllers import cron_job, record_restarts
 from tests.resilience.busy.judge import subject

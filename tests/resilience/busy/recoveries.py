@@ -1,7 +1,5 @@
 """What fails during the run and recovers, or is still starting at its end. None of it is worse than before."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation import objects
 from tests.resilience.busy.controllers import cron_job, record_restarts
 from tests.support import harm

@@ -1,7 +1,5 @@
 """Harm that no gate can be sure to stop for. The stops are only counted, but a finished run has to name the damage."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.simulation.restarts import leave
 from tests.resilience.busy.controllers import cron_job, exit_repeatedly
 from tests.resilience.busy.harms import silence

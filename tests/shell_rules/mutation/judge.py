@@ -39,7 +39,7 @@ class _Run:
         if call.excinfo and not call.excinfo.errisinstance((SandboxError, OSError)):
             self.failed_test = f"{item.path.name}::{item.name}"
 
-    def execute(self, tests: str) -> "_Run":
+    def execute(self, tests: str) -> _Run:
         # The other plugins and tests/conftest.py take longer to load than most mutants take to fail.
         os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
         with tempfile.TemporaryDirectory() as directory, redirect_stdout(io.StringIO()) as output:

@@ -5,8 +5,6 @@ simulated cluster, its commands are also run there, and must not be refused. Tha
 nothing changes under its assertions.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Finds the commands in a message as a reader would, and judges them without the code that has completed them."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator

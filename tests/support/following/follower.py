@@ -1,7 +1,5 @@
 """Runs the commands of a test's last message, after the test, on the simulated cluster that it has left."""
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The pytest plugin that fails a test for faulty advice, and counts the commands in the terminal summary."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.following import CURRENT, Advice

@@ -3,8 +3,6 @@
 Each function takes the names and flags that the message must contain. `make golden` cannot change those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Compares what one test produces with its golden entries, or records it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The pytest plugin for golden files: `--update-golden`, and a failure for entries whose test is gone."""
 
-from __future__ import annotations
-
 from inspect import isfunction, unwrap
 from types import CodeType
 

@@ -4,8 +4,6 @@ Each entry is a line with the test's name, followed by the indented text. A test
 Tests are sorted by name, so that git can merge changes to different tests.
 """
 
-from __future__ import annotations
-
 import fcntl
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Turns a value into text that is the same in every run and on every machine."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Mapping

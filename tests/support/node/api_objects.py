@@ -1,7 +1,5 @@
 """A node whose kubeadm objects are saved and restored through a real API server."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A Debian node on which packages are downloaded."""
 
-from __future__ import annotations
-
 # everything that belongs to the system: sources, lists, archives, packages, holds
 SYSTEM = """
 cat /etc/apt/sources.list /etc/apt/sources.list.d/*

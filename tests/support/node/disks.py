@@ -1,7 +1,5 @@
 """Stand-ins for a node's disks, and for the images and containers that its runtime lists."""
 
-from __future__ import annotations
-
 from tests.support.node.machine import Machine
 
 CAPACITY_MIB = 40 << 10

@@ -1,7 +1,5 @@
 """A control plane node with stand-ins for the binaries that back up etcd."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

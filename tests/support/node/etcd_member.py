@@ -1,7 +1,5 @@
 """A control plane node with a stand-in for a running etcd member."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

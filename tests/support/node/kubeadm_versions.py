@@ -1,7 +1,5 @@
 """Install a stand-in for one version of kubeadm."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.versions import Version
 from tests.support.lab_cache import cached_files
 from tests.support.node.rendered import VERSION

@@ -1,7 +1,5 @@
 """A worker on which the real kubeadm upgrades the kubelet's files, with a stand-in for the API server."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """Kubeconfigs of a node."""
 
-from __future__ import annotations
-
 
 def kubeconfig(server: str = "https://127.0.0.1:6443", authority: str = "", **user: str) -> str:
     """One in kubeadm's layout. Values are not quoted, and lines that are appended to it belong to the user."""

@@ -1,7 +1,5 @@
 """The kubelet's systemd unit and flag files, with a stand-in for systemctl."""
 
-from __future__ import annotations
-
 UNIT = "/usr/lib/systemd/system/kubelet.service"
 DROP_IN = "/etc/systemd/system/kubelet.service.d/10-kubeadm.conf"
 FLAGS = "/var/lib/kubelet/kubeadm-flags.env"

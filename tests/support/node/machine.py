@@ -1,7 +1,5 @@
 """Private copies of this Debian machine, or of a system in tests/node/systems.py."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Ask a node which package versions its repository offers."""
 
-from __future__ import annotations
-
 from kubectl_upgrade.model.packages import Offers
 from tests.support.node.machine import Machine
 

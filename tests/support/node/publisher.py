@@ -1,7 +1,5 @@
 """The publisher of a signed repository. All dates of its keys are relative to the real clock."""
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 import time

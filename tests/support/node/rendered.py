@@ -1,7 +1,5 @@
 """A node on which the real kubeadm renders manifests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

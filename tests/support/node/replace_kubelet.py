@@ -1,7 +1,5 @@
 """Files and stand-ins for a node whose kubelet is replaced."""
 
-from __future__ import annotations
-
 OLD, NEW = "1.35.4", "1.36.3"
 PROGRAM, SETTINGS, FLAGS = (
     "/usr/local/bin/kubelet",

@@ -1,7 +1,5 @@
 """Stand-ins for systemctl and for the kubelet's health endpoint."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

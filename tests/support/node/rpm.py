@@ -1,7 +1,5 @@
 """Nodes with the real dnf and zypper."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 

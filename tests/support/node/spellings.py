@@ -1,7 +1,5 @@
 """Random spellings of a YAML document, and a way to run the readers of nodes on them."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

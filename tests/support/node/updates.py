@@ -1,7 +1,5 @@
 """Download operating system updates, and read the result."""
 
-from __future__ import annotations
-
 from tests.support.node.machine import Machine, Result
 
 

@@ -1,7 +1,5 @@
 """Wait for something to happen on a test machine."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 
