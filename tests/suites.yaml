@@ -8,7 +8,7 @@ machine-deployments:
     `fake` provider. Their Nodes have no kubelets.
   command: python -m pytest -vv -m before_release tests/machine_deployments
 jump-host:
-  proves: Fifty nodes are reached through a jump host that has sshd's default limits.
+  proves: Fifty nodes are reached through a jump host that has sshd's default limits, and 25 threads start ssh 2,000 times.
   command: python -m pytest -vv -m before_release tests/world
 
 matrix-debian-13:

@@ -18,6 +18,7 @@ import sh
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
+from kubectl_upgrade.world.forking import safe_fork
 from kubectl_upgrade.world.idle_sessions import IdleSessions
 from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell, sudo_probe
 from kubectl_upgrade.world.login.sudo_password import SudoPassword
@@ -249,7 +250,7 @@ class Ssh:
 
     def _open_master(self, destination: str, *options: str) -> Answer:
         stderr = ErrorOutput()
-        process = self._ssh(*options, "--", destination, ":", _err=stderr, _bg=True)
+        process = self._ssh(*options, "--", destination, ":", _err=stderr)
         with self._killed_on_close(lambda: kill(process)):
             late = wait_or_kill(process, _OPEN_TIMEOUT_SECONDS)
         return Answer(process.process.exit_code, b"", stderr.text(), late=late)
@@ -266,7 +267,7 @@ class Ssh:
 
     def _close_master(self, machine: Machine) -> None:
         with suppress(NodeUnreachableError):  # its address is invalid, so it has no master
-            process = self._ssh("-O", "exit", "--", self._destination(machine), _err=ErrorOutput(), _bg=True)
+            process = self._ssh("-O", "exit", "--", self._destination(machine), _err=ErrorOutput())
             wait_or_kill(process, _EXIT_TIMEOUT_SECONDS)
 
 
@@ -285,15 +286,17 @@ def _program() -> Any:
 def _local_shell() -> Any:
     """Takes the place of ssh for this machine. Like a login, it does not inherit the client's environment."""
     environment = {"PATH": f"/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', os.defpath)}"}
-    return _command(sh.Command("/bin/sh"), ["-c", LOCAL_SHELL]).bake(_env=environment, _cwd="/")
+    return _command(sh.Command("/bin/sh").bake(_env=environment, _cwd="/"), ["-c", LOCAL_SHELL])
 
 
-def _command(program: Any, arguments: list[str]) -> Any:
-    return program.bake(
+def _command(program: Any, arguments: list[str]) -> Callable[..., Any]:
+    """A function that starts the program in the background."""
+    command = program.bake(
         *arguments,
         _tty_out=False,
         _return_cmd=True,
         _no_pipe=True,
+        _bg=True,
         _bg_exc=False,
         _new_session=True,
         _out_bufsize=_CHUNK,
@@ -301,6 +304,7 @@ def _command(program: Any, arguments: list[str]) -> Any:
         _ok_code=list(range(-64, 256)),  # `require_success` looks at the exit code; a negative one is a signal
         _preexec_fn=_unblock_signals,
     )
+    return safe_fork()(command.__call__)
 
 
 def _block_signals() -> None:

@@ -96,7 +96,7 @@ class Session:
         self._killed = False
         (stdin, self._in), (self._out, stdout), (self._err, stderr) = os.pipe(), os.pipe(), os.pipe()
         try:
-            self._process = ssh("--", destination, remote, _in=stdin, _out=stdout, _err=stderr, _bg=True)
+            self._process = ssh("--", destination, remote, _in=stdin, _out=stdout, _err=stderr)
         except BaseException:
             self.close()
             raise
