@@ -11,6 +11,7 @@ import yaml
 
 from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem, Where, format_location, quote_value
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.text import UNSEEN, encoding_of
 
 type Plain = Scalar | list[Plain] | dict[str, Plain]
@@ -274,7 +275,7 @@ def resolve(text: str) -> Scalar:
     if kind in _WORDS:
         return _WORDS[kind]
     if len(text) > _DIGITS:
-        raise ValueError("the number has too many digits")
+        raise ParseError("the number has too many digits")
     if kind == "float":
         return float(text.lower().replace(".inf", "inf").replace(".nan", "nan"))
     return int(match[kind], _BASES[kind])
@@ -292,11 +293,11 @@ def plain_yaml(text: str, what: str) -> Any:
         depth = 0
         for event in yaml.parse(text, yaml.CSafeLoader):
             if isinstance(event, yaml.AliasEvent):
-                raise ValueError(f"{what} has YAML aliases, which are not supported")  # noqa: TRY004 - bad input
+                raise ParseError(f"{what} has YAML aliases, which are not supported")
             depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
             if depth > _MAX_PLAIN_DEPTH:
-                raise ValueError(f"{what} is nested too deeply")
+                raise ParseError(f"{what} is nested too deeply")
         return yaml.load(text, yaml.CSafeLoader)
     except yaml.YAMLError as error:
         # the parser's message might quote a secret
-        raise ValueError(f"{what} is not valid YAML") from error
+        raise ParseError(f"{what} is not valid YAML") from error

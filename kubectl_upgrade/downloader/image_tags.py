@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 
 from kubectl_upgrade.downloader.files import Files, NotPublishedError
 from kubectl_upgrade.model.errors import PreflightError
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.report.downloads import binary_url
 
@@ -26,7 +27,7 @@ def published_image_tags(version: Version, binaries_url: str, report: Callable[[
             return _tags(_constants(archive), version.minor)
     except (NotPublishedError, ValueError, EOFError, tarfile.TarError, zlib.error) as error:
         raise PreflightError(
-            f"cannot read the image tags of kubeadm {version} from its source code: {error}",
+            f"cannot read the image tags of kubeadm {version} from its source code: {parse_failure(error)}",
             fix=f"if you use a mirror, copy {_ARCHIVE} and its checksum from dl.k8s.io to {release_url}; otherwise "
             f"download {binary_url('kubeadm', version)}, and repeat this command on Linux with --kubeadm FILE",
         ) from error
@@ -37,7 +38,7 @@ def _constants(archive: Path) -> str:
         for member in source:
             if member.name.endswith(_CONSTANTS) and member.isfile() and (file := source.extractfile(member)):
                 return file.read().decode()
-    raise ValueError(f"{_ARCHIVE} has no {_CONSTANTS}")
+    raise ParseError(f"{_ARCHIVE} has no {_CONSTANTS}")
 
 
 def _tags(constants: str, minor: int) -> dict[str, str]:
@@ -48,5 +49,5 @@ def _tags(constants: str, minor: int) -> dict[str, str]:
     # kubeadm uses the nearest entry for a minor version outside the table, which may be its own
     nearest = min(max(minor, min(etcd, default=0)), max(etcd, default=0))
     if not (coredns and pause and nearest in etcd):
-        raise ValueError(f"{_CONSTANTS} does not define CoreDNSVersion, PauseVersion and SupportedEtcdVersion")
+        raise ParseError(f"{_CONSTANTS} does not define CoreDNSVersion, PauseVersion and SupportedEtcdVersion")
     return {"coredns": coredns[1], "etcd": etcd[nearest], "pause": pause[1]}

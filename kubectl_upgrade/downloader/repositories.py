@@ -18,6 +18,7 @@ from xml.etree import ElementTree as ET
 from kubectl_upgrade.downloader.files import Checksum, Files, NotPublishedError
 from kubectl_upgrade.facts.hosts.openpgp import dearmored, signing_keys
 from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.repository_key import SigningKey
 from kubectl_upgrade.model.text import natural_sort_key
 from kubectl_upgrade.rules import known_minors
@@ -97,7 +98,7 @@ class Repositories:
             try:
                 packages = list(read(line))
             except _MALFORMED as error:
-                message = f"{self._url(line, '')} has an invalid package index: {error}"
+                message = f"{self._url(line, '')} has an invalid package index: {parse_failure(error)}"
                 raise AccessError(message, "check your proxy, and the setting packagesUrl") from error
             self._fetch(line, _KEYS[self.kind])
             self._indexes[line] = packages
@@ -107,7 +108,7 @@ class Repositories:
         listed = _PACKAGE_LISTS.findall(self._fetch(line, _SIGNATURES["deb"]).read_text(encoding="utf-8"))
         lists = [self._fetch(line, name, Checksum("sha256", value)) for value, name in listed]
         if not lists:
-            raise ValueError("InRelease does not list the file Packages")
+            raise ParseError("InRelease does not list the file Packages")
         for paragraph in _decompressed(min(lists)).decode().strip().split("\n\n"):
             entry = dict(HeaderParser().parsestr(paragraph))
             checksum = Checksum("sha256", entry["SHA256"])
@@ -142,7 +143,7 @@ def _signers(keyring: Path, signature: Path) -> tuple[SigningKey, ...]:
 def _rpm_file(entry: ET.Element) -> tuple[str, Checksum]:
     checksum = entry.findall("{*}checksum")[0]
     if (algorithm := checksum.attrib["type"]) not in {"sha256", "sha384", "sha512"}:
-        raise ValueError(f"it uses the checksum {algorithm}")
+        raise ParseError(f"it uses the checksum {algorithm}")
     return entry.findall("{*}location")[0].attrib["href"], Checksum(algorithm, checksum.text or "")
 
 

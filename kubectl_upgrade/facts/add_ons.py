@@ -15,6 +15,7 @@ from kubectl_upgrade.model.configuration import ComponentFlags, component_flags,
 from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
@@ -80,7 +81,7 @@ def _yaml(text: Maybe[str | Broken | None]) -> Maybe[str | Broken | None]:
     try:
         documents = list(yaml.load_all(text, yaml.CSafeLoader))
     except (yaml.YAMLError, ValueError) as error:
-        return Broken(why=f"its {_PROXY_KEY} is not valid YAML: {' '.join(str(error).split())}")
+        return Broken(why=f"its {_PROXY_KEY} is not valid YAML: {parse_failure(error)}")
     return (
         text if any(isinstance(document, dict) for document in documents) else Broken(why=f"its {_PROXY_KEY} is empty")
     )
@@ -129,7 +130,7 @@ def proxy_gates(text: str) -> ComponentFlags | Unknown:
         configuration = yaml.load(text, yaml.CSafeLoader)
         return component_flags("kube-proxy", "featureGates", (), settings(configuration.get("featureGates") or {}))
     except (yaml.YAMLError, TypeError, ValueError, AttributeError) as error:
-        return Unknown(f"its config.conf could not be parsed: {' '.join(str(error).split())}")
+        return Unknown(f"its config.conf could not be parsed: {parse_failure(error)}")
 
 
 # https://github.com/coredns/corefile-migration, migration/corefile: a word that begins with # ends the line

@@ -10,6 +10,7 @@ from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -26,7 +27,7 @@ def ca_hash(config_map: Json) -> str:
         return f"sha256:{sha256(ssl.PEM_cert_to_DER_cert(pem[: pem.index(_END)].strip() + chr(10) + _END)).hexdigest()}"
     except (KeyError, TypeError, ValueError) as error:
         raise PreflightError(
-            f"reading the CA certificate in the ConfigMap kube-system/kube-root-ca.crt: {error}",
+            f"reading the CA certificate in the ConfigMap kube-system/kube-root-ca.crt: {parse_failure(error)}",
             "kube-controller-manager publishes this ConfigMap: check its logs",
         ) from error
 

@@ -16,6 +16,7 @@ from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -100,7 +101,7 @@ def settings_of(name: str, config_map: Json) -> Maybe[Settings]:
             if settings.get(_HTTP_ENDPOINTS) == settings.get("etcd.external.endpoints"):
                 settings.pop(_HTTP_ENDPOINTS, None)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-        return Unknown(f"could not parse the ConfigMap {name}: {error}")
+        return Unknown(f"could not parse the ConfigMap {name}: {parse_failure(error)}")
     defaults = _DEFAULTS.get(name, {})
     return {
         place: value

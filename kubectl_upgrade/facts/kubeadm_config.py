@@ -14,6 +14,7 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.etcd import EtcdPin
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, Emulation, KubeadmConfig, emulated_line
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
 
@@ -41,7 +42,7 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
         )
     except (yaml.YAMLError, KeyError, TypeError, ValueError, AttributeError) as error:
         raise PreflightError(
-            f"reading ClusterConfiguration in the ConfigMap kube-system/kubeadm-config: {error}",
+            f"reading ClusterConfiguration in the ConfigMap kube-system/kubeadm-config: {parse_failure(error)}",
             "kubeadm cannot use it for an upgrade either; correct it: kubectl -n kube-system edit cm kubeadm-config",
         ) from error
 

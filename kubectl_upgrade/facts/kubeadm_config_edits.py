@@ -17,6 +17,7 @@ from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 from kubectl_upgrade.model.configuration import without_gates
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 
 NONE = "none"
 
@@ -25,7 +26,7 @@ def with_etcd_tag(text: str, tag: str) -> str:
     """Set etcd.local.imageTag, or remove it if the tag is `none`."""
     document = _load(text)
     if _section(document, "etcd").get("external"):
-        raise ValueError("etcd is external")
+        raise ParseError("etcd is external")
     local = _section(document, SECTIONS["etcd"])
     if tag == NONE:
         local.pop("imageTag", None)
@@ -86,7 +87,7 @@ def with_emulation(text: str, line: str) -> str:
     """Make all three components emulate a minor, such as `v1.36`. None of them may have the argument yet."""
     for component in CONTROL_PLANE_COMPONENTS:
         if EMULATED_VERSION in extra_args(text, component):
-            raise ValueError(f"{SECTIONS[component]}.extraArgs already has {EMULATED_VERSION}")
+            raise ParseError(f"{SECTIONS[component]}.extraArgs already has {EMULATED_VERSION}")
         text = with_extra_args(text, component, {EMULATED_VERSION: emulated_value(line)})
     return text
 
@@ -108,7 +109,7 @@ def why_not_emulating(text: str) -> str:
             if any(argument["name"] == EMULATED_VERSION for argument in _arguments(document, component)):
                 return f"{SECTIONS[component]}.extraArgs already has {EMULATED_VERSION}"
     except ValueError as error:
-        return str(error)
+        return parse_failure(error)
     return ""
 
 
@@ -124,9 +125,9 @@ def _load(text: str, kind: str = "ClusterConfiguration") -> CommentedMap:
         document = _round_trip().load(text)
         has_alias = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.CSafeLoader))
     except (YAMLError, yaml.YAMLError) as error:
-        raise ValueError(" ".join(str(error).split())) from error
+        raise ParseError(parse_failure(error)) from error
     if has_alias:
-        raise ValueError(f"{kind} has a YAML alias, so an edit could change several places")
+        raise ParseError(f"{kind} has a YAML alias, so an edit could change several places")
     return _mapping(document, kind)
 
 
@@ -139,7 +140,7 @@ def _dump(document: CommentedMap) -> str:
 def _mapping(value: object, name: str) -> CommentedMap:
     if isinstance(value, CommentedMap):
         return value
-    raise ValueError(f"{name} is not a mapping")
+    raise ParseError(f"{name} is not a mapping")
 
 
 def _section(document: CommentedMap, path: str) -> CommentedMap:
@@ -156,7 +157,7 @@ def _arguments(document: CommentedMap, component: str) -> list[Any]:
     arguments = _section(document, SECTIONS[component]).get("extraArgs") or []
     if isinstance(arguments, list) and all(isinstance(argument, dict) and "name" in argument for argument in arguments):
         return arguments
-    raise ValueError(f"{SECTIONS[component]}.extraArgs is not a list of names and values, as in kubeadm.k8s.io/v1beta4")
+    raise ParseError(f"{SECTIONS[component]}.extraArgs is not a list of names and values, as in kubeadm.k8s.io/v1beta4")
 
 
 def _set(mapping: CommentedMap, key: str, value: object) -> None:

@@ -9,6 +9,8 @@ from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any
 
+from kubectl_upgrade.model.parse_errors import ParseError
+
 # defaults from pkg/kubelet/apis/config/v1beta1/defaults.go and pkg/kubelet/eviction/defaults_linux.go
 _MAX_PODS = 110
 _EVICTION_HARD = {
@@ -76,7 +78,7 @@ def amount(quantity: str) -> Decimal:
     """The value of a quantity, such as `100Mi`. Raises ValueError for other text."""
     match = _QUANTITY.fullmatch(quantity)
     if match is None:
-        raise ValueError(quantity)
+        raise ParseError(quantity)
     return Decimal(match[1]) * _FACTORS[match[2]]
 
 

@@ -11,6 +11,7 @@ from kubectl_upgrade.model.configuration import ComponentFlags, component_flags,
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY
 from kubectl_upgrade.model.names import FIELD_MANAGER, MANIFESTS_FOLDER
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubelet-config"
@@ -81,7 +82,7 @@ def _configuration(config_map: Json) -> dict[str, Any]:
         return {**configuration, "featureGates": {**(configuration.get("featureGates") or {})}}
     except (yaml.YAMLError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise PreflightError(
-            f"reading KubeletConfiguration in the ConfigMap kube-system/kubelet-config: {error}",
+            f"reading KubeletConfiguration in the ConfigMap kube-system/kubelet-config: {parse_failure(error)}",
             "kubeadm cannot use it for an upgrade either; correct it: kubectl -n kube-system edit cm kubelet-config",
         ) from error
 

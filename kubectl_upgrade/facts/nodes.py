@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from kubectl_upgrade.facts.shapes import NodeHealthShape, NodeShape
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.placement import Taint
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
@@ -89,7 +90,7 @@ def _reported(raw: Json) -> NodeObject:
         return node_object(raw)
     except (KeyError, ValueError) as error:
         raise PreflightError(
-            f"reading the Nodes: {raw['metadata']['name']} has no valid kubelet version: {error}",
+            f"reading the Nodes: {raw['metadata']['name']} has no valid kubelet version: {parse_failure(error)}",
             "start its kubelet; delete the Node only if no machine belongs to it",
         ) from error
 

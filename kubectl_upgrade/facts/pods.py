@@ -16,6 +16,7 @@ from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
 from kubectl_upgrade.model.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
@@ -199,7 +200,7 @@ def pdb_matcher(raw: Json) -> PdbMatcher:
         chosen = raw["spec"].get("selector")
         return PdbMatcher(_budget(namespace, name, raw), selector(chosen), match_labels(chosen or {}))
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        trouble = f"it cannot be read: {error!r}"
+        trouble = f"it cannot be read: {parse_failure(error)}"
         return PdbMatcher(Pdb(namespace=namespace, name=name, rule="", trouble=trouble), lambda _: False)
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import NamedTuple
 
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.world import Clock, Json
 
 type Relay = Callable[[bytes], Awaitable[bytes | None]]
@@ -67,7 +68,7 @@ class Response(NamedTuple):
         try:
             decoded: Json = json.loads(self.body)
         except ValueError as error:
-            raise CopyError(f"a response of the copy's API server was cut off: {error}") from error
+            raise CopyError(f"a response of the copy's API server was cut off: {parse_failure(error)}") from error
         return decoded
 
 

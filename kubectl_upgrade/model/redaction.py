@@ -6,8 +6,7 @@ JSON valid and leaves base64 alone, which is how documents travel from nodes.
 
 `Redactor` is for documents. It also hides values because of their place, and is applied only for display.
 
-Nodes are not trusted, so every pattern must take linear time. Do not repeat a group possessively, as in `(?:…)*+`:
-Python before 3.11.5 matches that wrongly.
+Nodes are not trusted, so every pattern must take linear time.
 """
 
 import re

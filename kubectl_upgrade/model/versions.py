@@ -4,6 +4,8 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache, total_ordering
 
+from kubectl_upgrade.model.parse_errors import ParseError
+
 _TEXT = re.compile(
     r"v?(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})(?:-([0-9A-Za-z.-]{1,64}))?(?:\+[0-9A-Za-z.-]{1,64})?"
 )
@@ -25,7 +27,7 @@ class Version:
         """Read `v1.35.4`, `1.35.4` or `v1.36.0-rc.1`; ValueError for anything else."""
         match = _TEXT.fullmatch(text)
         if match is None:
-            raise ValueError(f"{text!r} is not a version like v1.35.4")
+            raise ParseError(f"{text!r} is not a version like v1.35.4")
         major, minor, patch, pre = match.groups()
         return cls(int(major), int(minor), int(patch), pre or "")
 
@@ -132,7 +134,7 @@ class RequestedVersion:
         try:
             return cls(Version.parse(text))
         except ValueError as error:
-            raise ValueError(f"{text!r} is neither a version like v1.35.4 nor a minor version like v1.35") from error
+            raise ParseError(f"{text!r} is neither a version like v1.35.4 nor a minor version like v1.35") from error
 
     def minor_after(self, current: Version) -> Version:
         """The requested minor for a cluster at `current`. The patch of the result means nothing."""

@@ -7,6 +7,7 @@ from hashlib import sha256
 from urllib.parse import urlsplit
 
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.repair.apply import stored_plan
 from kubectl_upgrade.repair.discovery import Leads
@@ -27,7 +28,9 @@ def from_kubeconfig(options: KubernetesOptions) -> Leads:
         hashes = {f"sha256:{sha256(ssl.PEM_cert_to_DER_cert(pem)).hexdigest()}" for pem in ca_certificates(kubeconfig)}
         server = urlsplit(kubeconfig.url).hostname or ""
     except (OSError, ValueError) as error:
-        raise AccessError(f"reading the cluster's CA and server in {kubeconfig.sources}: {error}", fix) from error
+        raise AccessError(
+            f"reading the cluster's CA and server in {kubeconfig.sources}: {parse_failure(error)}", fix
+        ) from error
     if not hashes:
         raise AccessError(f"a repair identifies the nodes by the cluster's CA, but {kubeconfig.sources} has none", fix)
     return Leads(

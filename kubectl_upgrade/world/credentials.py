@@ -13,6 +13,7 @@ from urllib.parse import quote
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, RenewalError
 from kubectl_upgrade.model.names import PLAN_REPAIR
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError, PluginMissingError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig
@@ -63,7 +64,7 @@ class Credentials:
         self._expires: datetime | None = None
         self._refused_at = datetime.min.replace(tzinfo=UTC)
         self._logged_in = False
-        self._failure: Exception | None = None
+        self._failure = Exception()
         self._retry_at = self._pause_seconds = 0.0
 
     def current(self) -> Credential:
@@ -77,7 +78,7 @@ class Credentials:
         try:
             credential = self._static()
         except (OSError, ValueError) as error:
-            raise self._error(str(error), _KUBECONFIG) from error
+            raise self._error(parse_failure(error), _KUBECONFIG) from error
         if credential != Credential():
             return credential
         if self._plugin is None:
@@ -141,19 +142,19 @@ class Credentials:
                 if not self._last_token:
                     raise
             if not self._last_token:
-                raise ValueError(f"the token file {path} is empty")
+                raise ParseError(f"the token file {path} is empty")
         return self._last_token or self._id_token()
 
     def _id_token(self) -> str:
         provider = self._user.get("auth-provider") or {}
         if provider and provider.get("name") != "oidc":
-            raise ValueError(f'no Auth Provider found for name "{provider.get("name")}"')
+            raise ParseError(f'no Auth Provider found for name "{provider.get("name")}"')
         return str((provider.get("config") or {}).get("id-token") or "")
 
     def _certificate(self) -> bytes:
         certificate, key = self._pem("client-certificate"), self._pem("client-key")
         if certificate and not key:
-            raise ValueError("client-certificate is set, but client-key is not")
+            raise ParseError("client-certificate is set, but client-key is not")
         return certificate + b"\n" + key if certificate else b""  # like client-go, ignore a key without a certificate
 
     def _pem(self, name: str) -> bytes:
@@ -176,7 +177,8 @@ class Credentials:
                 self._logged_in, self._pause_seconds = True, 0
                 return _credential(status)
         fix = _INSTALL if isinstance(self._failure, PluginMissingError) else _LOGIN
-        raise self._error(str(self._failure), fix) from self._failure
+        reason = str(self._failure) if isinstance(self._failure, PluginError) else parse_failure(self._failure)
+        raise self._error(reason, fix) from self._failure
 
     def _error(self, what: str, fix: str) -> AccessError:
         message = f"the login with {self.kubeconfig.sources} fails: {what}"

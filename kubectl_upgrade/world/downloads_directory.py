@@ -79,7 +79,9 @@ def read_index(directory: Path) -> tuple[str, DownloadIndex]:
     except OSError as error:
         fix = f"check --downloads-dir; `download` writes {INDEX_FILE} last, so run it again if it was interrupted"
         raise PreflightError(f"cannot read {path}: {error.strerror}", fix) from error
-    except (msgspec.DecodeError, UnicodeError) as error:
+    except UnicodeError as error:
+        raise PreflightError(f"{path} is damaged: it is not UTF-8", _COPY_AGAIN) from error
+    except msgspec.DecodeError as error:
         raise PreflightError(f"{path} is damaged: {error}", _COPY_AGAIN) from error
     if index.format != INDEX_FORMAT or not index.files:
         fix = "check the directory, and use the same version of upgrade-cp on both machines"

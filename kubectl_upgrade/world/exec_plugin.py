@@ -15,6 +15,7 @@ from typing import Any
 import yaml
 
 from kubectl_upgrade.documents.limits import load_limited, read_limited
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.world.kubeconfig_file import Entry
 from kubectl_upgrade.world.pending import track_wait
 
@@ -58,7 +59,7 @@ class ExecPlugin:
             credential = json.loads(answer)
             version, status = credential["apiVersion"], credential.get("status") or {}
         except (ValueError, KeyError, TypeError, AttributeError) as error:
-            raise PluginError(f"decoding stdout of {self._command}: {error!r}") from error
+            raise PluginError(f"decoding stdout of {self._command}: {parse_failure(error)}") from error
         if version != self._version:
             raise PluginError(
                 f"exec plugin is configured to use API version {self._version}, plugin returned version {version}"
@@ -180,16 +181,16 @@ def require_allowed(command: str, program: str, kuberc: str = "") -> None:
         case None | "" | "AllowAll" if listed is None:
             return
         case "DenyAll" if listed is None:
-            raise ValueError(f'plugin "{command}" not allowed: kuberc sets credentialPluginPolicy to "DenyAll"')
+            raise ParseError(f'plugin "{command}" not allowed: kuberc sets credentialPluginPolicy to "DenyAll"')
         case "Allowlist" if listed:
             # kubectl v1.35 calls this key name, later releases call it command
             names = [
                 str(plugin.get("command") or plugin.get("name") or "") for plugin in listed if isinstance(plugin, dict)
             ]
         case _:
-            raise ValueError(f"kuberc: credentialPluginPolicy {policy!r} does not fit its credentialPluginAllowlist")
+            raise ParseError(f"kuberc: credentialPluginPolicy {policy!r} does not fit its credentialPluginAllowlist")
     if {command, program}.isdisjoint(names) and program not in map(shutil.which, filter(None, names)):
-        raise ValueError(f'plugin path "{program}" is not permitted by the credentialPluginAllowlist of kuberc')
+        raise ParseError(f'plugin path "{program}" is not permitted by the credentialPluginAllowlist of kuberc')
 
 
 def _preferences(kuberc: str) -> dict[str, Any]:
@@ -203,7 +204,7 @@ def _preferences(kuberc: str) -> dict[str, Any]:
     try:
         documents = list(load_limited(read_limited(path), yaml.CSafeLoader))
     except (OSError, yaml.YAMLError) as error:
-        raise ValueError(f"kuberc {path}: {' '.join(str(error).split())}") from error
+        raise ParseError(f"kuberc {path}: {parse_failure(error)}") from error
     preferences = (
         document for document in documents if isinstance(document, dict) and document.get("kind") == "Preference"
     )

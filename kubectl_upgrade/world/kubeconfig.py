@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Literal
 
 from kubectl_upgrade.model.errors import AccessError, UsageError
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world.kubeconfig_file import KINDS, Entry, read_file
 
@@ -206,7 +207,7 @@ def _merge_files(paths: list[Path]) -> _Merged:
         except FileNotFoundError:
             continue
         except (OSError, ValueError) as error:
-            raise kubeconfig_error(str(path), getattr(error, "strerror", None) or str(error)) from error
+            raise kubeconfig_error(str(path), getattr(error, "strerror", None) or parse_failure(error)) from error
         current = current or file.current
         for kind in KINDS:
             entries[kind] = file.entries[kind] | entries[kind]  # the first file with a name wins

@@ -9,6 +9,7 @@ from typing import Any
 import yaml
 
 from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, load_limited, read_limited
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.text import encoding_of
 
 type Entry = dict[str, Any]
@@ -48,11 +49,11 @@ def read_file(path: Path) -> KubeconfigFile:
         content = next(load_limited(data.decode(encoding_of(data)), _Loader), None) or {}
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
-        raise ValueError(f"line {line} is not UTF-8: save the file as UTF-8") from error
+        raise ParseError(f"line {line} is not UTF-8: save the file as UTF-8") from error
     except yaml.YAMLError as error:
-        raise ValueError(" ".join(str(error).split())) from error
+        raise ParseError(parse_failure(error)) from error
     if not isinstance(content, dict):
-        raise ValueError("it is not a mapping")  # noqa: TRY004 - the file's value is wrong
+        raise ParseError("it is not a mapping")
     current = _text("current-context", content.get("current-context"))
     directory = path.absolute().parent
     return KubeconfigFile(current, {kind: _named(content.get(kind), key, directory) for kind, key in KINDS.items()})
@@ -63,27 +64,27 @@ def _named(listed: object, key: str, directory: Path) -> dict[str, Entry]:
     for item in _mappings(f"{key}s", listed):
         name = _text(f"the name of a {key}", item.get("name"))
         if name in entries:
-            raise ValueError(f'duplicate name "{name}" in list of {key}s')
+            raise ParseError(f'duplicate name "{name}" in list of {key}s')
         entries[name] = _entry(f'{key} "{name}"', item.get(key) or {}, directory)
     return entries
 
 
 def _entry(where: str, given: object, directory: Path) -> Entry:
     if not isinstance(given, dict):
-        raise ValueError(f"{where} is not a mapping")  # noqa: TRY004 - the file's value is wrong
+        raise ParseError(f"{where} is not a mapping")
     entry = dict(given)
     for key, value in given.items():
         if key in _TEXTS:
             entry[key] = _text(f"{key} of {where}", value)
         elif key in _BOOLEANS and not isinstance(value, bool | None):
-            raise ValueError(f"{key} of {where} has to be true or false, without quotes")
+            raise ParseError(f"{key} of {where} has to be true or false, without quotes")
         if key in _BYTES:
             entry[key] = _base64(f"{key} of {where}", entry[key])
         if key in _PATHS and value:
             entry[key] = str(directory / value)
     for key in ("exec", "auth-provider"):
         if not isinstance(entry.get(key), dict | None):
-            raise ValueError(f"{key} of {where} is not a mapping")  # noqa: TRY004 - the file's value is wrong
+            raise ParseError(f"{key} of {where} is not a mapping")
     if plugin := entry.get("exec"):
         entry["exec"] = _exec(where, plugin, directory)
     return entry
@@ -92,7 +93,7 @@ def _entry(where: str, given: object, directory: Path) -> Entry:
 def _exec(where: str, plugin: Entry, directory: Path) -> Entry:
     command = _text(f"the plugin's command of {where}", plugin.get("command"))
     if not isinstance(plugin.get("args"), list | None):
-        raise ValueError(f"the plugin's args of {where} are not a list")  # noqa: TRY004 - the file's value is wrong
+        raise ParseError(f"the plugin's args of {where} are not a list")
     for argument in plugin.get("args") or []:
         _text(f"an argument of the plugin of {where}", argument)
     for variable in _mappings(f"the plugin's env of {where}", plugin.get("env")):
@@ -106,13 +107,13 @@ def _text(what: str, value: object) -> str:
     The message does not include the value, which may be secret.
     """
     if not isinstance(value, str | None):
-        raise ValueError(f"{what} must be a string, not {type(value).__name__}: put it in quotes")  # noqa: TRY004 - the file's value is wrong
+        raise ParseError(f"{what} must be a string, not {type(value).__name__}: put it in quotes")
     return value or ""
 
 
 def _mappings(what: str, listed: object) -> list[Entry]:
     if not isinstance(listed, list | None) or not all(isinstance(item, dict) for item in listed or []):
-        raise ValueError(f"{what}: a list of mappings is expected")
+        raise ParseError(f"{what}: a list of mappings is expected")
     return listed or []
 
 
@@ -121,4 +122,4 @@ def _base64(what: str, text: str) -> str:
     try:
         return b64encode(b64decode("".join(text.split()), validate=True)).decode()
     except ValueError as error:
-        raise ValueError(f"{what} is not base64: {error}") from error
+        raise ParseError(f"{what} is not base64") from error

@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.versions import Version
 
 _IMAGE = re.compile(r"^[a-z0-9./-]+/([a-z-]+):([A-Za-z0-9._-]+)$", re.MULTILINE)
@@ -18,7 +19,7 @@ def default_image_tags(binary: Path) -> tuple[Version, dict[str, str]]:
         listed = _output(binary, "config", "images", "list", "--kubernetes-version", str(version))
     except (OSError, ValueError, subprocess.TimeoutExpired) as error:
         raise UsageError(
-            f"could not list the images of {binary}: {error}",
+            f"could not list the images of {binary}: {parse_failure(error)}",
             fix="pass the path of an executable kubeadm for this machine's operating system and architecture",
         ) from error
     return version, dict(_IMAGE.findall(listed))
@@ -34,5 +35,5 @@ def _output(binary: Path, *arguments: str) -> str:
         check=False,
     )
     if done.returncode:
-        raise ValueError(f"it exited with code {done.returncode}: {done.stderr.strip()[-300:]}")
+        raise ParseError(f"it exited with code {done.returncode}: {done.stderr.strip()[-300:]}")
     return done.stdout

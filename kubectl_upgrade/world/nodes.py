@@ -20,6 +20,7 @@ from kubectl_upgrade.model.errors import (
     PlanError,
     StepError,
 )
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.node import fact_seconds
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
 from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, for_pipe, probe
@@ -76,7 +77,7 @@ class SshNodes(Nodes):
         try:
             results = dict(parse_fact(line) for line in answer.stdout.splitlines() if line.startswith(MARK))
         except ValueError as error:
-            raise unexpected_answer(machine, "gathering facts", str(error)) from error
+            raise unexpected_answer(machine, "gathering facts", parse_failure(error)) from error
         if missing := [fact for fact in facts if fact.partition(" ")[0] not in results]:
             raise AccessError(
                 f"gathering facts on {machine.name}: no result for {', '.join(missing)}; stderr: "

@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
+from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
 from kubectl_upgrade.world.journal import JournalFile, is_completed, read_entries, sync
 from kubectl_upgrade.world.ownership import is_ours
@@ -243,7 +244,7 @@ def _read_run_file(path: Path) -> dict[str, str]:
         return {name: str(about[name]) for name in ("run", "nonce", "digest")}
     except (ValueError, KeyError, TypeError) as error:
         raise StepError(
-            f"reading {path}: it is damaged ({error!r})",
+            f"reading {path}: it is damaged ({parse_failure(error)})",
             f"take the run over: kubectl upgrade-cp apply PLAN --take-over {path.parent.name[:8]}",
         ) from error
 

@@ -18,6 +18,7 @@ from urllib.parse import unquote, urlsplit
 import urllib3
 
 from kubectl_upgrade.documents.limits import read_limited
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
 
@@ -87,7 +88,7 @@ def ca_certificates(kubeconfig: Kubeconfig) -> list[str]:
     data = b64decode(encoded) if encoded else read_limited(Path(str(path)))
     certificates = _CERTIFICATE.findall(data.decode(encoding_of(data), errors="replace"))
     if not certificates:  # an empty list would mean the system's CAs
-        raise ValueError("certificate-authority contains no certificate")
+        raise ParseError("certificate-authority contains no certificate")
     return certificates
 
 

@@ -6,6 +6,7 @@ from ipaddress import ip_address
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates
+from kubectl_upgrade.model.parse_errors import ParseError
 
 
 @parser
@@ -35,7 +36,7 @@ def _certificate(line: str) -> Certificate:
 def _authority(line: str) -> CertificateAuthority:
     name, key, text = line.split(" ")
     if key not in {"yes", "no"}:
-        raise ValueError(f"the key of {name} is {key!r}, neither yes nor no")
+        raise ParseError(f"the key of {name} is {key!r}, neither yes nor no")
     return CertificateAuthority(name=name, key=key == "yes", ends=validity(b64decode(text, validate=True))[1])
 
 
@@ -66,7 +67,7 @@ def common_name(der: bytes) -> str:
             (_, kind), (_, name) = _elements(pair)
             if kind == _COMMON_NAME:
                 return name.decode()
-    raise ValueError("the subject of a certificate has no common name")
+    raise ParseError("the subject of a certificate has no common name")
 
 
 def host_names(der: bytes) -> tuple[str, ...]:
@@ -106,7 +107,7 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
             size = length - _LONG
             length, at = int.from_bytes(der[at : at + size]), at + size
         if at + length > len(der):
-            raise ValueError("a certificate is truncated")
+            raise ParseError("a certificate is truncated")
         elements.append((tag, der[at : at + length]))
         at += length
     return elements
@@ -114,7 +115,7 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
 
 def _time(tag: int, content: bytes) -> int:
     if tag not in _FORMATS:
-        raise ValueError(f"a time in a certificate has tag {tag:#x}")
+        raise ParseError(f"a time in a certificate has tag {tag:#x}")
     moment = datetime.strptime(content.decode("ascii"), _FORMATS[tag]).replace(tzinfo=UTC)
     if tag == _UTC_TIME and moment.year >= _PIVOT:
         moment = moment.replace(year=moment.year - _CENTURY)

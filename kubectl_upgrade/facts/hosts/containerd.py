@@ -4,6 +4,7 @@ import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.containerd import Containerd, RemovedSetting
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.versions import Version
 
 
@@ -12,7 +13,7 @@ def containerd(lines: Lines) -> Containerd:
     """The running daemon, the removed features that it uses, and its source."""
     version, checksum = lines.one("version"), "".join(lines.all("checksum"))
     if not re.fullmatch(r"(sha256:[0-9a-f]{64})?", checksum):
-        raise ValueError(f"checksum {checksum!r}")
+        raise ParseError(f"checksum {checksum!r}")
     return Containerd(
         version=version if version == "none" else Version.parse(version).bare,
         removed=tuple(RemovedSetting(*line.split("\t")) for line in lines.all("removed")),

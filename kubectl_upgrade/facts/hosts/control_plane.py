@@ -10,6 +10,7 @@ from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, ConnectionHold, D
 from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
@@ -129,7 +130,7 @@ _LABEL = re.compile(r'(\w+)="([^"]*)"')
 def deprecated_apis(lines: Lines) -> ApiUse:
     """Deprecated APIs that clients have requested from a node's API server, and resources that etcd stores."""
     if lines.one("code") != "200":
-        raise ValueError(f"HTTP {lines.one('code')}")
+        raise ParseError(f"HTTP {lines.one('code')}")
     return ApiUse(
         deprecated=tuple(sorted(map(_api, lines.all("api")))),
         requested=tuple(sorted(set(map(_requested, lines.all("requested"))))),

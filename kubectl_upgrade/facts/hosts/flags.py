@@ -10,6 +10,7 @@ from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.manifests import container_of
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+from kubectl_upgrade.model.parse_errors import ParseError
 
 _FLAG = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 
@@ -22,7 +23,7 @@ def flags(lines: Lines) -> tuple[ComponentFlags, ...]:
         name, value, place = line.split(" ", 2)
         words.setdefault(place, []).append((name, "" if value == "-" else value))
     if not words:
-        raise ValueError("no flag of the kubelet")
+        raise ParseError("no flag of the kubelet")
     return (
         *(component_flags("kubelet", place, given) for place, given in words.items()),
         *_kubelet_gates(lines),

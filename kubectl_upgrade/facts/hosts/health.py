@@ -7,6 +7,7 @@ from typing import cast, get_args
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.health import CHAIN, Failure, Health, Link, LogLine, State
+from kubectl_upgrade.model.parse_errors import ParseError
 
 _LONGEST_LINE = 1200
 
@@ -42,7 +43,7 @@ def _about(lines: Lines, key: str, link: Link) -> tuple[str, ...]:
 def _failure(lines: Lines, link: Link, now: int) -> Failure:
     state, _, detail = _about(lines, "down", link)[0].partition(" ")
     if state not in get_args(State):
-        raise ValueError(f"{state!r} is not a state")
+        raise ParseError(f"{state!r} is not a state")
     return Failure(
         link=link,
         state=cast("State", state),

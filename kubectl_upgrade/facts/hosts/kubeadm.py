@@ -7,6 +7,7 @@ from kubectl_upgrade.model.configuration import ConfiguredPaths
 from kubectl_upgrade.model.endpoint import host_and_port, join_host_port
 from kubectl_upgrade.model.facts import Kubeadm
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world.bundle import ARGUMENT
 
@@ -34,7 +35,7 @@ def _patches(text: str) -> Literal["none", "standard"]:
         return "none"
     if text == "standard":
         return "standard"
-    raise ValueError(f"patches {text!r}")
+    raise ParseError(f"patches {text!r}")
 
 
 def configured_paths_question(config: KubeadmConfig) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ from kubectl_upgrade.facts.kubelet_config import fields
 from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Kubelet
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.unknown import Unknown
 
 # older versions of kubeadm do not find it in a dry run
@@ -94,7 +95,7 @@ def kubelet_config_access(lines: Lines) -> bool:
     """
     code = lines.one("code")
     if code not in {"200", "401", "403"}:
-        raise ValueError(f"HTTP {code}")
+        raise ParseError(f"HTTP {code}")
     return code == "200"
 
 

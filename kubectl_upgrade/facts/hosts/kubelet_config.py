@@ -8,6 +8,7 @@ from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.kubelet_config import image_verification
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
+from kubectl_upgrade.model.parse_errors import ParseError
 
 _WORD = re.compile(r"[A-Za-z]{1,16}")
 # flag → the field that it overrides
@@ -68,5 +69,5 @@ def _harmless(value: object) -> str | None:
 def _manager(line: str) -> ManagerState:
     resource, policy, file = line.split(" ", 2)
     if resource not in {"cpu", "memory"}:
-        raise ValueError(f"a manager of {resource!r}")
+        raise ParseError(f"a manager of {resource!r}")
     return ManagerState(resource=resource, policy=policy, file=file)

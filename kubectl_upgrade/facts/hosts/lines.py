@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from functools import wraps
 
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 
@@ -11,7 +12,7 @@ from kubectl_upgrade.world import FactOutput
 _ENCODED = re.compile(r"(?<= )(?!/)[A-Za-z0-9+/]{16,}=*")
 
 
-class UnreadableError(ValueError):
+class UnreadableError(ParseError):
     """A file on the node cannot be parsed. The message names the file, and is all that the operator needs."""
 
 
@@ -28,13 +29,13 @@ class Lines:
         """The value of a key that must come exactly once."""
         values = self.all(key)
         if len(values) != 1:
-            raise ValueError(f"expected one line {key!r}, found {len(values)}")
+            raise ParseError(f"expected one line {key!r}, found {len(values)}")
         return values[0]
 
     def yes(self, key: str) -> bool:
         value = self.one(key)
         if value not in {"yes", "no"}:
-            raise ValueError(f"{key} is {value!r}, neither yes nor no")
+            raise ParseError(f"{key} is {value!r}, neither yes nor no")
         return value == "yes"
 
 
@@ -53,6 +54,5 @@ def read[T](output: FactOutput, build: Callable[[Lines], T]) -> T | Unknown:
     except UnreadableError as error:
         return Unknown(str(error))
     except (ValueError, KeyError, TypeError, IndexError, AttributeError, RecursionError) as error:
-        return Unknown(
-            f"could not parse the script's output: {error}; it printed {_ENCODED.sub('…', output.text)[:200]!r}"
-        )
+        printed = _ENCODED.sub("…", output.text)[:200]
+        return Unknown(f"could not parse the script's output: {parse_failure(error)}; it printed {printed!r}")

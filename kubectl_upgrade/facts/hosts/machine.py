@@ -7,6 +7,7 @@ from typing import Literal
 from kubectl_upgrade.facts.hosts.certificates import common_name
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.certificates import Identity
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.system import (
     PROGRAMS_FOLDER,
     Boot,
@@ -55,7 +56,7 @@ def _cgroup(text: str) -> Literal["v1", "v2"]:
         return "v1"
     if text == "v2":
         return "v2"
-    raise ValueError(f"cgroup {text!r}")
+    raise ParseError(f"cgroup {text!r}")
 
 
 @parser
@@ -101,7 +102,7 @@ def system(lines: Lines) -> System:
 def _clock(text: str) -> float:
     seconds = float(text)
     if not isfinite(seconds):
-        raise ValueError(f"clock {text!r}")
+        raise ParseError(f"clock {text!r}")
     return seconds
 
 

@@ -8,6 +8,7 @@ from base64 import b64decode
 from collections.abc import Iterator, Sequence
 from hashlib import sha1
 
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.repository_key import SigningKey
 
 _SIGNATURE, _PRIMARY_KEY, _SUBKEY = 2, 6, 14
@@ -103,7 +104,7 @@ def _packets(data: bytes) -> Iterator[tuple[int, bytes]]:
             body, data = _split(data, int.from_bytes(size))
             yield first >> 2 & 0x0F, body
         else:
-            raise ValueError("not an OpenPGP packet")
+            raise ParseError("not an OpenPGP packet")
 
 
 def _sized(data: bytes) -> tuple[bytes, bytes]:
@@ -117,5 +118,5 @@ def _sized(data: bytes) -> tuple[bytes, bytes]:
 
 def _split(data: bytes, size: int) -> tuple[bytes, bytes]:
     if size > len(data):
-        raise ValueError("truncated OpenPGP packet")
+        raise ParseError("truncated OpenPGP packet")
     return data[:size], data[size:]

@@ -8,6 +8,7 @@ from contextlib import suppress
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
 from kubectl_upgrade.model.packages import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
 from kubectl_upgrade.model.versions import Version, package_version
 
@@ -61,9 +62,9 @@ def offers(lines: Lines) -> Offers:
         disabled_source="".join(lines.all("disabled")),
     )
     if listed and not by_version:
-        raise ValueError(f"no version among {sorted({revision for _, revision in listed})}")
+        raise ParseError(f"no version among {sorted({revision for _, revision in listed})}")
     if offered == Offers(versions=()):
-        raise ValueError("no repository of this node offers kubeadm")
+        raise ParseError("no repository of this node offers kubeadm")
     return offered
 
 
@@ -118,7 +119,7 @@ def images(lines: Lines) -> dict[str, ImageSeen]:
             image, _, why = line.partition(" ")
             seen[image] = ImageSeen(state, why)
     if not seen:
-        raise ValueError("no image was asked for")
+        raise ParseError("no image was asked for")
     return seen
 
 
@@ -127,7 +128,7 @@ def prepared_images(lines: Lines) -> tuple[str, ...]:
     """The images that pull-images has prepared, and that the node no longer has."""
     missing = lines.all("missing")
     if not all(map(_PLAIN.fullmatch, missing)):
-        raise ValueError("invalid image name")
+        raise ParseError("invalid image name")
     return missing
 
 

@@ -11,6 +11,7 @@ from kubectl_upgrade.facts.hosts.files import first_document
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.kept_settings import manifest_setting
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.redaction import Redactor, mask
 from kubectl_upgrade.model.versions import Version, image_version
 
@@ -28,12 +29,12 @@ def rendered(lines: Lines) -> Rendered:
     """A node's static pod manifests, compared with what its kubeadm would write in their place."""
     manifests, wanted = _texts(lines, "manifest"), _texts(lines, "rendered")
     if "kube-apiserver" not in manifests:
-        raise ValueError("no manifest of kube-apiserver")
+        raise ParseError("no manifest of kube-apiserver")
     kubeadm, cluster = Version.parse(lines.one("kubeadm")), Version.parse(lines.one("cluster"))
     skipped = " ".join(lines.all("skipped"))
     images = manifest_parts(manifests["kube-apiserver"], "kube-apiserver").get("image", ("",))
     if not skipped and wanted.keys() != manifests.keys():
-        raise ValueError(f"kubeadm renders {_names(wanted)}, but the node has {_names(manifests)}")
+        raise ParseError(f"kubeadm renders {_names(wanted)}, but the node has {_names(manifests)}")
     differences = {
         component: tuple(
             _differences(manifest_parts(manifests[component], component), manifest_parts(text, component), component)
@@ -159,7 +160,7 @@ def manifest_parts(text: str, component: str) -> Parts:
     for name, value in _pod(pod, component):
         parts[name] = (*parts.get(name, ()), value)
         if len(parts) > _MAX_PARTS:
-            raise ValueError(f"the manifest of {component} has more than {_MAX_PARTS} settings")
+            raise ParseError(f"the manifest of {component} has more than {_MAX_PARTS} settings")
     return parts
 
 

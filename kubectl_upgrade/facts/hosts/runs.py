@@ -13,6 +13,7 @@ from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps, UnitRecord
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.types import VERSION
@@ -31,7 +32,7 @@ def run(lines: Lines) -> RunRecord:
         return RunRecord(run="", epoch=0, owner="", units=units)
     holder, epoch, owner = lines.one("fence").split(" ")
     if not _RUN.fullmatch(holder):
-        raise ValueError(f"the fence has the invalid run id {holder!r}")
+        raise ParseError(f"the fence has the invalid run id {holder!r}")
     if holder == PREPARE_RUN_ID:
         holder, epoch, owner = "", "0", ""
     manifests = dict(_pair(line) for line in lines.all("manifest"))
@@ -58,7 +59,7 @@ def _unit(line: str) -> UnitRecord:
         case "exited":
             return UnitRecord(unit=unit, state=state, exit_code=int(code), started=int(started), action=tuple(action))
         case _:
-            raise ValueError(f"unit {unit} is {state!r}")
+            raise ParseError(f"unit {unit} is {state!r}")
 
 
 @parser

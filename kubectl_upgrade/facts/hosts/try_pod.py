@@ -4,6 +4,7 @@ import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.names import TEST_POD_NAMESPACES
+from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.try_pod import PodBaseline, PodTest
 
@@ -16,14 +17,14 @@ def pod_test(lines: Lines) -> PodTest:
     """The image and the namespace become part of a manifest, so they must match an allow-list."""
     image = lines.one("image")
     if not _IMAGE.fullmatch(image):
-        raise ValueError("invalid image name")
+        raise ParseError("invalid image name")
     if lines.all("pod") != ("ok",):
         return PodTest(image=image, baseline=None)
     if not lines.all("namespace"):  # earlier releases used a static pod
         return PodTest(image=image, baseline=PodBaseline(namespace="kube-system", taints=None))
     namespace = lines.one("namespace")
     if namespace not in TEST_POD_NAMESPACES:
-        raise ValueError("invalid namespace")
+        raise ParseError("invalid namespace")
     errors = (f"{what}: {why}" for part, what in _NETWORK_ERRORS.items() for why in lines.all(part) if why != "ok")
     taints, error = tuple(lines.one("taints").split()), visible(next(errors, ""))
     return PodTest(image=image, baseline=PodBaseline(namespace=namespace, taints=taints, network_error=error))
