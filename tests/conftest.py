@@ -3,7 +3,7 @@
 import gc
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings, strategies
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal import suggested
@@ -54,6 +54,8 @@ def pytest_configure():
 
 def pytest_collection_finish():
     # Modules and collected tests stay until the end, so the garbage collector need not scan them again.
+    # At its first test, Hypothesis asks the collector what refers to its generator. Frozen objects would not be found.
+    given(strategies.none())(lambda _: None)()
     gc.collect()
     gc.freeze()
 

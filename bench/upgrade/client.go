@@ -1,3 +1,5 @@
+//go:build go1.27
+
 // A client-go client with one HTTP/2 connection, as controllers have: client KUBECONFIG CONFIGMAP...
 // It patches one of them every 100 ms until stdin is closed, and prints a line of JSON for each request.
 package main

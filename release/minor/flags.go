@@ -1,3 +1,5 @@
+//go:build go1.27
+
 // Find the flags of programs in their source: `go run flags.go PROGRAM… -- MODULE=FOLDER…`.
 //
 // PROGRAM is the import path of a package main. The program searches every function that main calls, directly or not, and

@@ -6,6 +6,7 @@ from itertools import pairwise
 import pytest
 
 from bench.upgrade import workload
+from tests.e2e.support.archive import current_archive
 from tests.e2e.support.cluster_state import state
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.support.feature_gate import enable_gate, places_of_gate
@@ -37,6 +38,11 @@ REMOVED_GATE = "ElasticIndexedJob"
 
 
 @pytest.fixture
+def archive():
+    return current_archive()
+
+
+@pytest.fixture
 def cluster(old, new):
     spec = {"version": old, "also": (new,), "source": OWN_SOURCES, "has_endpoint": False}
     # CI overloads the machine, so the node may end a trial, whose retry must then pass.
@@ -47,14 +53,14 @@ def cluster(old, new):
 
 @pytest.mark.ci_cluster
 @pytest.mark.parametrize(("old", "new"), [IN_CI], ids=str)
-def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its_own_node(cluster, old, new):
+def test_a_cluster_from_a_tutorial_is_upgraded_rolled_back_and_repaired_from_its_own_node(archive, cluster, old, new):
     """No endpoint, no holds, two minors in apt's sources, an expired signing key, a sudo password, and a feature gate
     that the new version has removed.
     """
     enable_gate(cluster, REMOVED_GATE)
     use_tutorial_packages(cluster)
     tutorial.declare_mounts(cluster)
-    tutorial.install_plugin(cluster)
+    tutorial.install_plugin(cluster, archive)
     user = TutorialUser(cluster, tutorial.require_sudo_password(cluster))
     before, etcd_before = state(cluster), etcd_version(cluster)
     with_gate = places_of_gate(cluster, REMOVED_GATE)

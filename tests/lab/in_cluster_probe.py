@@ -4,7 +4,6 @@ Requests start at a fixed rate, each on a new connection, so that one that waits
 The worker must not reboot meanwhile, because that replaces its network namespace.
 """
 
-import ctypes
 import json
 import math
 import os
@@ -199,10 +198,9 @@ def _send_until(ended: threading.Event, api: Api, probe: InClusterProbe, names: 
 
 
 def _enter_network(node: str) -> None:
-    """Move this thread, and those that it starts, into a node's network namespace. `os.setns` needs Python 3.12."""
+    """Move this thread, and those that it starts, into a node's network namespace."""
     with (network.NAMESPACES / network.namespace(node)).open() as namespace:
-        if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
-            raise LabError(f"cannot enter the network of {node}: {os.strerror(ctypes.get_errno())}")
+        os.setns(namespace)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ def build(cache: Cache) -> Path:
 
     def make(directory: Path) -> None:
         argv = ["go", "test", "-c", "-vet=off", *minors.FLAGS, "-ldflags", minors.STRIPPED, "-o", directory / "suite"]
-        run([*argv, PACKAGE], cwd=module, env=minors.environment(module), limit=minors.LIMIT)
+        run([*argv, PACKAGE], cwd=module, env=minors.ENVIRONMENT, limit=minors.LIMIT)
 
     return cache.folder("kubeadm-suite", {"go.mod": (module / "go.mod").read_text()}, make) / "suite"
 

@@ -28,8 +28,6 @@ COREDNS_PROGRAM = Path(__file__).parent / "files/coredns.go"
 # omitting DWARF, which is not needed here, and collecting garbage less often saves 15% of a build's CPU time
 FLAGS = ("-mod=readonly", "-trimpath", "-gcflags=all=-dwarf=false")
 ENVIRONMENT = {"CGO_ENABLED": "0", "GOGC": "400"}
-# the Go version that a go.mod file requires → the toolchain that the go command downloads for it
-TOOLCHAINS = {"1.27": "go1.27.3"}
 STRIPPED = "-s -w"
 STAMPED_PACKAGES = ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
 # Binaries embed their build time, so a fixed time keeps them reproducible.
@@ -193,24 +191,18 @@ def tools(  # noqa: PLR0913 - the options of `go build`
         "go.mod": (module / "go.mod").read_text(),
         "go.sum": (module / "go.sum").read_text(),
         "flags": " ".join((*flags, linker)),
-        "go": run(["go", "env", "GOVERSION"], env=environment(module)).out,
+        "go": run(["go", "env", "GOVERSION"], env=ENVIRONMENT).out,
         **({"program": program.read_text() if isinstance(program, Path) else program} if program else {}),
     }
 
     def make(folder: Path) -> None:
         argv = ["go", "build", *flags, "-ldflags", linker, "-o", f"{folder}/", program or "tool"]
-        run(argv, cwd=module, env=environment(module), limit=LIMIT)
+        run(argv, cwd=module, env=ENVIRONMENT, limit=LIMIT)
         server = folder / "server"
         if server.exists():  # Go names a binary after its directory, so etcd's would be called server
             server.rename(folder / "etcd")
 
     return cache.folder(name, inputs, make)
-
-
-def environment(module: Path) -> dict[str, str]:
-    """The environment of the go command for a module."""
-    required = re.findall(r"^go (\d+\.\d+)", (module / "go.mod").read_text(), re.MULTILINE)[0]
-    return ENVIRONMENT | ({"GOTOOLCHAIN": TOOLCHAINS[required]} if required in TOOLCHAINS else {})
 
 
 def _line(version: str) -> str:
@@ -220,5 +212,5 @@ def _line(version: str) -> str:
 
 @machine_network()
 def _pause_source(module: Path) -> Path:
-    found = run(["go", "mod", "download", "-json", "k8s.io/kubernetes"], cwd=module, env=environment(module))
+    found = run(["go", "mod", "download", "-json", "k8s.io/kubernetes"], cwd=module, env=ENVIRONMENT)
     return Path(json.loads(found.out)["Dir"]) / "build/pause/linux/pause.c"

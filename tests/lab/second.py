@@ -75,8 +75,8 @@ def _join_cluster(group: str) -> bool:
         files = Path(f"/proc/{pid}/ns")
         # The process may have exited since it was listed.
         with suppress(FileNotFoundError), (files / "net").open() as network, (files / "mnt").open() as mounts:
-            namespaces.join(network.fileno())
-            namespaces.join(mounts.fileno())
+            os.setns(network)
+            os.setns(mounts)
             break
     else:
         return False
@@ -85,7 +85,7 @@ def _join_cluster(group: str) -> bool:
 
 
 def _create_namespaces(first: Place) -> None:
-    namespaces.unshare(namespaces.MOUNT)
+    os.unshare(os.CLONE_NEWNS)
     # Without this, the following commands would also unmount the first lab's originals.
     run(["mount", "--no-mtab", "--make-rprivate", "/"])
     _drop_copied_mounts(first.root)
@@ -98,7 +98,7 @@ def _create_namespaces(first: Place) -> None:
         resolver.write_text(name_servers)
     namespaces.MACHINE_NETWORK.touch()
     run(["mount", "--no-mtab", "--bind", namespaces.OWN_NETWORK, namespaces.MACHINE_NETWORK])
-    namespaces.unshare(namespaces.NETWORK)
+    os.unshare(os.CLONE_NEWNET)
     run(["ip", "link", "set", "lo", "up"])
 
 

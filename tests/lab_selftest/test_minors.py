@@ -26,12 +26,6 @@ def test_a_release_candidate_is_never_a_default(minor: str) -> None:
     assert (minors.real_release(minor) is not None) is final
 
 
-@pytest.mark.parametrize(("required", "toolchain"), [("1.26.0", None), ("1.26", None), ("1.27.0", "go1.27.3")])
-def test_a_module_that_needs_a_newer_go_gets_a_pinned_toolchain(tmp_path, required, toolchain) -> None:
-    (tmp_path / "go.mod").write_text(f"module example.invalid/lab\n\ngo {required}\n")
-    assert minors.environment(tmp_path).get("GOTOOLCHAIN") == toolchain
-
-
 def test_an_unknown_minor_says_what_is_missing() -> None:
     with pytest.raises(LabError, match="a new minor is a new folder"):
         minors.newest("v1.7")

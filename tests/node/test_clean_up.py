@@ -1,8 +1,8 @@
 """The action clean-up, with real containerd, and a registry that is a real HTTP server."""
 
-import ctypes
 import io
 import json
+import os
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -73,7 +73,7 @@ def serving(pid):
 
     def listen():
         with Path(f"/proc/{pid}/ns/net").open() as namespace:
-            assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
+            os.setns(namespace)
         server = ThreadingHTTPServer(("", PORT), Registry, bind_and_activate=False)
         server.socket.bind(server.server_address)
         server.server_activate()

@@ -2,11 +2,7 @@
 
 import asyncio
 import os
-import sys
 from typing import NoReturn
-
-# Only tested with this version. Later ones reset more of asyncio's state in a child process.
-CAN_BRANCH = sys.version_info[:2] == (3, 11)
 
 
 class Branches:
@@ -17,10 +13,13 @@ class Branches:
 
     def fork(self) -> str | None:
         """Returns None in the child, which must call `finish`. The parent waits, and gets the child's result."""
-        running, (reading, self._pipe) = asyncio.get_running_loop(), os.pipe()
+        running, task = asyncio.get_running_loop(), asyncio.current_task()
+        reading, self._pipe = os.pipe()
         child = os.fork()
         if not child:
-            asyncio._set_running_loop(running)  # noqa: SLF001 - asyncio ignores the loop of another process
+            # asyncio forgets both in a child process, and has no public way to set them.
+            asyncio._set_running_loop(running)  # noqa: SLF001
+            asyncio._enter_task(running, task)  # noqa: SLF001
             return None
         os.close(self._pipe)
         with os.fdopen(reading) as pipe:

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from functools import cache, partial
-from itertools import product
+from itertools import batched, product
 from typing import Any, Literal
 
 from bench.figures import print_error, print_figure
@@ -25,7 +25,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, Point
 from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.state import Folder
-from tests.resilience.branches import CAN_BRANCH, Branches
+from tests.resilience.branches import Branches
 from tests.resilience.world import (
     CONTAINERD,
     MAINTENANCE,
@@ -202,8 +202,7 @@ def _batches(chosen: Sequence[Case]) -> list[list[Case]]:
     by_run = defaultdict(list)
     for case in chosen:
         by_run[case.control_planes, case.to].append(case)
-    size = _BATCH_SIZE if CAN_BRANCH else 1
-    return [same[start : start + size] for same in by_run.values() for start in range(0, len(same), size)]
+    return [list(batch) for same in by_run.values() for batch in batched(same, _BATCH_SIZE, strict=False)]
 
 
 async def _plan(model: ModelCluster, case: Case) -> tuple[Operator, Plan]:

@@ -12,7 +12,6 @@ import pytest
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import Fault
 from tests.resilience import busy, chaos, crash_matrix, journal, lives, mutation, races, removed_rules
-from tests.resilience.branches import CAN_BRANCH
 from tests.resilience.busy import judge, mutants
 from tests.resilience.world import cluster, difference
 from tests.support.operator import Operator
@@ -96,7 +95,6 @@ def test_the_crash_matrix_finds_errors() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not CAN_BRANCH, reason="cases only share a run with Python 3.11")
 def test_a_forked_case_reports_its_own_result() -> None:
     *_, good = (case for case in crash_matrix.cases(1) if case.how == "ssh-cut")
     bad = replace(good, node="missing")

@@ -1,6 +1,6 @@
 module example.invalid/lab/coredns
 
-go 1.25.0
+go 1.27.0
 
 tool github.com/coredns/coredns
 

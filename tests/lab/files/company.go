@@ -1,3 +1,5 @@
+//go:build go1.27
+
 // The services that a regulated company attaches to its API servers.
 //
 //	company kms DIRECTORY            a KMS v2 plugin, which listens on DIRECTORY/kms.sock and writes DIRECTORY/history

@@ -1,3 +1,5 @@
+//go:build go1.27
+
 // CoreDNS with the plugins of kubeadm's Corefile and no others: those for the clouds are a third of what a build compiles.
 // https://coredns.io/2017/07/25/compile-time-enabling-or-disabling-plugins/
 package main

@@ -1,3 +1,5 @@
+//go:build go1.27
+
 // A minimal CSI driver. `plugin NAME NODE` is its node plugin, which stages each volume as a tmpfs, so the data is gone
 // when the kubelet unstages it, and publishes it as a bind mount. `registrar NAME` registers it with the kubelet.
 // https://github.com/container-storage-interface/spec/blob/master/spec.md

@@ -1,6 +1,6 @@
 module example.invalid/controllers
 
-go 1.26.0
+go 1.27.0
 
 tool sigs.k8s.io/cluster-api/core
 

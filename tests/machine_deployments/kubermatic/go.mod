@@ -1,6 +1,6 @@
 module example.invalid/kubermatic
 
-go 1.26.0
+go 1.27.0
 
 tool k8c.io/machine-controller/cmd/machine-controller
 

@@ -1,6 +1,6 @@
 module example.invalid/lab/cilium
 
-go 1.26.8
+go 1.27.0
 
 tool (
 	github.com/cilium/cilium/cilium-dbg

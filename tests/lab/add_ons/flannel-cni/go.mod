@@ -1,7 +1,7 @@
 // The last release of the CNI project's plugins that includes the one for flannel.
 module example.invalid/lab/flannel-cni
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/containernetworking/plugins/plugins/meta/flannel
 

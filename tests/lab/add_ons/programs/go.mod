@@ -1,7 +1,7 @@
 // One module for all add-ons, so that the Kubernetes libraries are compiled only once.
 module example.invalid/lab/add-ons
 
-go 1.26.8
+go 1.27.0
 
 tool (
 	github.com/flannel-io/flannel
