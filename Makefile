@@ -1,5 +1,5 @@
 # Python dependencies are installed in .venv. Only the lab installs anything else, and it reports what it needs.
-PYTHON ?= python3
+# PYTHON=/path/to/python3 chooses the interpreter, which tools/find-python.sh looks for otherwise.
 export PYTHON
 # Many containers set this variable, which would make Python recompile the plugin at every start.
 unexport PYTHONDONTWRITEBYTECODE
@@ -35,7 +35,7 @@ lint: dev  ## Run ruff, mypy, import-linter and shellcheck
 	$(BIN)/lint-imports
 	$(BIN)/python tools/lint_shell.py
 	$(BIN)/shellcheck --shell=sh $$(git ls-files '*.sh' ':!kubectl_upgrade/node')
-	$(BIN)/shellcheck .ci/run .ci/as-user
+	$(BIN)/shellcheck .ci/*
 
 format: dev  ## Format the Python code and the scripts for nodes
 	$(BIN)/ruff format
@@ -98,7 +98,7 @@ lab-cache: dev  ## Build the binaries, packages and images for real test cluster
 test-root: dev  ## Test with real package managers, ssh, kubectl, krew and API servers (root; run make packages lab-cache first)
 	$(PYTEST) -m 'root and not ci_cluster and not before_release'
 
-test-as-user:  ## Run demo and test as an unprivileged user with another home directory, time zone and locale (root, Debian 12)
+test-as-user:  ## Run demo and test on Python 3.15, as an unprivileged user with another home directory, time zone and locale (root, Debian 12)
 	.ci/as-user make --keep-going demo test
 
 matrix-quick: dev  ## Run a subset of the node tests with bash and gawk (root)
@@ -192,9 +192,8 @@ bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulate
 dist: export SOURCE_DATE_EPOCH := $(shell git log -1 --format=%ct 2>/dev/null || echo 1767225600)
 dist: export PYTHONHASHSEED := 0
 dist:  ## Build the wheel, the sdist, the standalone archive and the krew manifest (see docs/internals/releases.md)
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "error: this needs Python 3.11 or later: make ... PYTHON=/path/to/python3" >&2; exit 1; }
+	python=$$(tools/find-python.sh) && "$$python" -m venv --clear build/venv
 	rm -rf dist build/program
-	$(PYTHON) -m venv --clear build/venv
 	build/venv/bin/pip install --quiet --require-hashes --requirement release/requirements.txt
 	build/venv/bin/hatchling build --directory dist
 	build/venv/bin/pip install --quiet --no-deps dist/*.whl

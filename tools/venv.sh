@@ -5,19 +5,14 @@ cd "$(dirname "$0")/.."
 group=${1:-}
 made=.venv/made-${group:-product}
 
-is_new_enough() {
-	"$1" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+version_of() {
+	"$1" -c 'import sys; print("%d.%d" % sys.version_info[:2])' 2>/dev/null
 }
 
-# Set $python to the first interpreter that is new enough.
-find_python() {
-	for python in "${PYTHON:-python3}" python3 python3.14 python3.13 python3.12 python3.11; do
-		! is_new_enough "$python" || return 0
-	done
-	found=$("${PYTHON:-python3}" --version 2>&1 | head -n 1)
-	echo "error: this needs Python 3.11 or newer; ${PYTHON:-python3} is ${found:-missing}" >&2
-	echo "   -> install a newer one; if it is not on the PATH: make ... PYTHON=/path/to/python3" >&2
-	exit 1
+# A .venv is kept if its Python is new enough, unless $PYTHON names another version.
+is_usable() {
+	PYTHON=$PWD/.venv/bin/python tools/find-python.sh >/dev/null 2>&1 &&
+		[ "$(version_of .venv/bin/python)" = "$(version_of "${python:-.venv/bin/python}")" ]
 }
 
 pip() {
@@ -47,14 +42,20 @@ install_with_uv() {
 install_with_pip() {
 	echo "installing with pip, which takes a minute or two ..." >&2
 	install_pip
-	pip install --upgrade 'pip>=25.1' # the first version with dependency groups
 	pip install --editable . "$@"
 }
 
-if ! is_new_enough .venv/bin/python; then
-	find_python
+python=
+[ -z "${PYTHON-}" ] || python=$(tools/find-python.sh)
+if ! is_usable; then
+	python=$(tools/find-python.sh)
 	echo "creating .venv with $("$python" --version) ..." >&2
 	"$python" -m venv --clear --without-pip .venv
+fi
+if [ "$group" = fuzz ] && [ "$(version_of .venv/bin/python)" != "$(cat .python-version)" ]; then
+	echo "error: atheris cannot be installed for Python $(version_of .venv/bin/python)" >&2
+	echo "   -> make fuzz PYTHON=python$(cat .python-version)" >&2
+	exit 1
 fi
 # find prints something if pyproject.toml is newer than $made, or if $made does not exist yet.
 if [ -n "$(find pyproject.toml -newer "$made" 2>&1)" ]; then

@@ -12,5 +12,5 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
-      - run: pipx run 'pip-audit>=2.9,<3' --strict --require-hashes --disable-pip --requirement release/requirements.txt
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - run: pipx run 'pip-audit>=2.10,<3' --strict --require-hashes --disable-pip --requirement release/requirements.txt

@@ -11,7 +11,7 @@ jobs:
     runs-on: [self-hosted, upgrade-cp-lab]
     timeout-minutes: 600
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - run: make packages lab-cache
       - run: make proof ARGS="--minutes 480"
       - if: always()
@@ -27,7 +27,9 @@ jobs:
     timeout-minutes: 10
     permissions: {contents: write}
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        with: {python-version-file: .python-version}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
         with: {name: results, path: "${{ runner.temp }}/results"}
       - run: |
@@ -37,8 +39,7 @@ jobs:
           git config user.email '41898282+github-actions[bot]@users.noreply.github.com'
           git commit --message 'Record the results of the nightly proof' tests/e2e/results.yaml
           git pull --rebase origin "$GITHUB_REF_NAME"
-          sudo apt-get update
-          sudo apt-get install --yes python3-yaml
-          /usr/bin/python3 -m tools.proof.page
+          make product
+          .venv/bin/python -m tools.proof.page
           git commit --all --amend --no-edit
           git push origin "HEAD:$GITHUB_REF_NAME"

@@ -29,12 +29,12 @@ jobs:
     container: ${{ matrix.container }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       # the Python builds in the image have no libpython, which PyInstaller needs
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"  # in a container, another user owns it
-          pipx run uv==0.13.15 python install 3.13
-          make dist GLIBC=2.28 PYTHON="$(pipx run uv==0.13.15 python find --managed-python 3.13)"
+          pipx run uv==0.14.1 python install  # the version in .python-version
+          make dist GLIBC=2.28 PYTHON="$(pipx run uv==0.14.1 python find --managed-python)"
       - name: Test the binary
         run: |
           tar -xzf dist/kubectl-upgrade_cp_${{ matrix.platform }}.tar.gz
@@ -60,7 +60,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        with: {python-version-file: .python-version}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
         with: {pattern: dist-*, path: dist, merge-multiple: true}
       - name: Verify the archives, and add the krew manifest and the SBOM
@@ -68,7 +70,7 @@ jobs:
           (cd dist && sha256sum --check --strict ./*.sha256)
           python3 -m release.krew
           cp krew/upgrade-cp.yaml dist/
-          pipx run --spec cyclonedx-bom==7.5.0 cyclonedx-py requirements release/requirements.txt \
+          pipx run --spec cyclonedx-bom==9.0.2 cyclonedx-py requirements release/requirements.txt \
             --pyproject pyproject.toml --output-file dist/sbom.cdx.json
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a  # v7.0.1
         with: {name: assets, path: dist, if-no-files-found: error}
@@ -83,7 +85,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
         with: {name: "dist-linux_${{ matrix.arch }}", path: dist}
       - name: Build the image, and test it with an arbitrary uid
@@ -105,7 +107,9 @@ jobs:
     timeout-minutes: 20
     permissions: {contents: write, packages: write, id-token: write, attestations: write}
     steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        with: {python-version-file: .python-version}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
         with: {name: assets, path: dist}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1

@@ -18,9 +18,11 @@ jobs:
       NUMBER: ${{ github.event.pull_request.number }}
       GH_TOKEN: ${{ github.token }}
     steps:
-    - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd  # v6.0.2
+    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       with: {fetch-depth: 0}
-    - run: pipx install git+GIT_URL@COMMIT
+    - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+      with: {python-version: "3.15"}
+    - run: pipx install --python python3.15 git+GIT_URL@COMMIT
     - name: Review
       # GitHub accepts 65,536 characters in a comment: 55,000 for the reviews, and 10,000 for the changes.
       run: |
