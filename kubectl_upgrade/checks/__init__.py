@@ -60,7 +60,7 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
 
 # in the order in which results are shown
@@ -198,8 +198,16 @@ class CheckResult:
         return f"{self.check}: {where}{self.finding.message}{fix}"
 
 
-def run_checks(facts: Facts, context: CheckContext, waived: Collection[str] = ()) -> tuple[CheckResult, ...]:
-    """Run all checks in order. Each gives one result per finding and per missing fact, or a single pass."""
+def run_checks(
+    facts: Facts,
+    context: CheckContext,
+    waived: Collection[str] = (),
+    covered: Mapping[str, Collection[str]] | None = None,
+) -> tuple[CheckResult, ...]:
+    """Run all checks in order. Each gives one result per finding and per missing fact, or a single pass.
+
+    `covered`: check → the losses to which a plan limits its waiver.
+    """
     check_results: list[CheckResult] = []
     planned = facts.without(context.left_out)
     for name, check in CHECKS.items():
@@ -209,7 +217,8 @@ def run_checks(facts: Facts, context: CheckContext, waived: Collection[str] = ()
         findings = [_sanitized(finding) for finding in check.judge(checked_facts, context)]
         missing = [_sanitized(finding) for finding in _missing_facts(check, checked_facts, findings)]
         accepted = name in waived and not check.mandatory
-        check_results += [CheckResult(name, _result(check, finding, waived=accepted), finding) for finding in findings]
+        limit = (covered or {}).get(name)
+        check_results += [_judged(check, finding, limit, waived=accepted) for finding in findings]
         check_results += [CheckResult(name, "unknown", finding) for finding in missing]
         if not findings and not missing:
             check_results.append(CheckResult(name, "pass"))
@@ -243,12 +252,20 @@ def _unreadable(name: str, value: object, node: str | None = None) -> Iterator[F
 def _sanitized(finding: Finding) -> Finding:
     """Remove secrets and control characters, because a finding may quote any field of an API object."""
     message, fix = visible(redacted(finding.message)), visible(redacted(finding.fix))
-    return replace(finding, message=message, fix=fix, diff=tuple(map(visible, finding.diff)))
+    diff, losses = tuple(map(visible, finding.diff)), tuple(map(visible, finding.losses))
+    return replace(finding, message=message, fix=fix, diff=diff, losses=losses)
 
 
 def blockers(check_results: Sequence[CheckResult]) -> tuple[CheckResult, ...]:
     """The results that stop an upgrade."""
     return tuple(check_result for check_result in check_results if check_result.result == "blocker")
+
+
+def _judged(check: Check, finding: Finding, covered: Collection[str] | None, *, waived: bool) -> CheckResult:
+    unlisted = [loss for loss in finding.losses if waived and covered is not None and loss not in covered]
+    if unlisted:
+        finding = replace(finding, message=f"{finding.message}; the plan's waiver does not cover {some_of(unlisted)}")
+    return CheckResult(check.name, _result(check, finding, waived=waived and not unlisted), finding)
 
 
 def _result(check: Check, finding: Finding, *, waived: bool) -> Result:

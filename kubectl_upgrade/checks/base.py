@@ -35,6 +35,8 @@ class Finding:
     """False if this finding can never be waived, even though other findings of its check can"""
     diff: tuple[str, ...] = ()
     """the current and the future values, formatted like the output of `kubectl diff`"""
+    losses: tuple[str, ...] = ()
+    """the names of what the run destroys if this finding is waived; its check needs `waiver_destroys`"""
 
 
 type Judge = Callable[[Facts, CheckContext], Iterator[Finding]]
@@ -61,6 +63,8 @@ class Check:
     """kubeadm's preflight errors that steps ignore when this check is waived"""
     waives_warnings: bool = False
     """a waiver also accepts its warnings, because kubeadm may turn them into errors"""
+    waiver_destroys: bool = False
+    """a waiver lets the run destroy something, so it covers only the `losses` that the plan lists with it"""
     blocks_only_before_start: bool = True
     """its blockers stop a run only before the first change, because a partial upgrade would be worse than continuing"""
     all_nodes: bool = False

@@ -164,6 +164,11 @@ class Plan:
         return any(waiver.check == DRAIN and not waiver.names_nodes for waiver in self.waivers)
 
     @property
+    def covered_losses(self) -> dict[str, frozenset[str]]:
+        """Check → what its waiver lets the run destroy, for the waivers that have such a limit."""
+        return {waiver.check: frozenset(waiver.covers) for waiver in self.waivers if waiver.covers is not None}
+
+    @property
     def renews_certificates(self) -> bool:
         """Does this plan renew certificates without an upgrade?"""
         reconfigures = self.steps_of(ReconfigureNode)
@@ -272,6 +277,8 @@ class Waiver(BaseWaiver):
     """for `drain`: it covers the control plane nodes"""
     pools: tuple[Slug, ...] = ()
     """for `drain`: the pools that it covers. Without this and `controlPlanes`, it covers every node and every hop"""
+    covers: tuple[Text, ...] | None = None
+    """if the waiver lets the run destroy something: all that it may destroy. Without this field, there is no limit"""
 
     @property
     def names_nodes(self) -> bool:

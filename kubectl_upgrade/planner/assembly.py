@@ -66,7 +66,11 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         pool_selectors=tuple(_pool_selectors(basis)),
         preflight=equal_ones_together(_preflight(basis.check_results)),
         waivers=tuple(
-            replace(waiver, kubeadm_errors=errors_of(waiver.check, basis.check_results))
+            replace(
+                waiver,
+                kubeadm_errors=errors_of(waiver.check, basis.check_results),
+                covers=_losses_of(waiver.check, basis.check_results),
+            )
             for waiver in sorted(waivers, key=lambda waiver: waiver.check)
         ),
         availability=PROBE if options.availability_probe and hops else None,
@@ -139,6 +143,14 @@ def is_waived(name: str, check_results: Sequence[CheckResult]) -> bool:
 def errors_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...]:
     """Errors of kubeadm that steps may ignore because this check is waived."""
     return CHECKS[name].kubeadm_errors if is_waived(name, check_results) else ()
+
+
+def _losses_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...] | None:
+    """What a waiver of this check lets the run destroy. None if it never destroys anything."""
+    if name not in CHECKS or not CHECKS[name].waiver_destroys:
+        return None
+    waived = (outcome.finding for outcome in check_results if (outcome.check, outcome.result) == (name, "waived"))
+    return tuple(sorted({loss for finding in waived if finding for loss in finding.losses}))
 
 
 def _ignored_errors(facts: Facts, check_results: Sequence[CheckResult]) -> Mapping[str, tuple[str, ...]]:

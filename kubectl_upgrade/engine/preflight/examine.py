@@ -121,7 +121,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     if plan.downloads:
         pod_images = await retry_api(world.clock, partial(read_pod_images, world.cluster), PREFLIGHT_RETRY_SECONDS)
         facts = replace(facts, pod_images=pod_images, downloads=downloads)
-    check_results = run_checks(facts, context, waived)
+    check_results = run_checks(facts, context, waived, plan.covered_losses)
     blocking = _blocking(check_results, facts, comparison.half_done)
     if blocking:
         message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(_each_once(blocking))}"
