@@ -57,7 +57,7 @@ def _field(key: str, value: Any) -> Iterator[str]:
     first, *others = _lines(value)
     if isinstance(value, list) and first.startswith("- "):
         yield from (f"{key}:", first, *others)
-    elif others:
+    elif others or (isinstance(value, dict) and not _fits_a_line(value)):
         yield from (f"{key}:", *(f"  {line}" for line in (first, *others)))
     else:
         yield f"{key}: {first}"
