@@ -291,7 +291,7 @@ def _local_shell() -> Any:
 
 def _command(program: Any, arguments: list[str]) -> Callable[..., Any]:
     """A function that starts the program in the background."""
-    command = program.bake(
+    start: Callable[..., Any] = program.bake(
         *arguments,
         _tty_out=False,
         _return_cmd=True,
@@ -304,7 +304,7 @@ def _command(program: Any, arguments: list[str]) -> Callable[..., Any]:
         _ok_code=list(range(-64, 256)),  # `require_success` looks at the exit code; a negative one is a signal
         _preexec_fn=_unblock_signals,
     )
-    return safe_fork()(command.__call__)
+    return safe_fork()(partial(start))
 
 
 def _block_signals() -> None:
