@@ -3,9 +3,10 @@
 #   etcd          3.6.8 -> 3.7.0
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  stay available, if the other nodes have capacity for their pods
+#   Data          kept: no evicted pod has data on its node
 #   Window        mon,tue,wed,thu 22:00-04:00 Europe/Berlin
 #   Pool 1        workers: 2 canary nodes (w1, w2), 1 at a time, drain limit 2 h, soak 10 min, pause, then 6 workers, 2 at a time, 1 may fail, drain limit 2 h; drain timeout 15 min (pods can extend it to 2 h), then a worker is skipped
-#   Drains        11 nodes, timeout 15 min (pods can extend it to 2 h), then a worker is skipped; they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Drains        11 nodes, timeout 15 min (pods can extend it to 2 h), then a worker is skipped; they wait for unfinished work; pods without a controller stop the run
 #   Rollback      possible to v1.36.3, from backups on the control planes
 #   Waivers       none
 #
@@ -25,7 +26,8 @@ preflight:
   nodes: [cp1, cp2, cp3]
   message: "etcd is at 3.6.8, but the upgrade to v1.37 requires 3.6.11 first: older etcd 3.6 patch releases may not work alongside a 3.7 member during the rolling upgrade"
   fix: "the plan first upgrades every member to 3.6.11-0, one at a time; https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/"
-applications: {}
+applications:
+  data: {}
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -239,4 +241,4 @@ pools:
   - {name: w7, uid: c94651d1-db5c-4f90-a251-ea612f245d98, address: 192.0.2.107}
   - {name: w8, uid: 4d5b9691-5fc7-4cb3-a087-0af7531e0c83, address: 192.0.2.108}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGkOxMSkPTNABAAHAXxRLTZxEXMZzWPDQVHKFXzyExRRRJVBGWHOFRHHSkqxqJABBSAjFNFKLFqEJNALxZykVyLQZLUDLPTLUPZSYYRWHQQxTVZVkyZEkqOAxEUGUJLRKIOVMXxCPBEJSXYZHAkEBRJKURHNRZRGMWjZFLLjYqBWHjSNKRQyGRFNSJULAOJVKYVSBAYGGIUSPBEKqDUjPAqYQAKMIUOOWEUGMUGZCRQjAFAIYCNxqGAYUBGFXPGWqAUGJOPKFFZqQTBqJNRGIYxQTSBJJZALINANZFASBDKGWqASFIYHJFTRUYLRJBLPGxITWAOAExVZICCZUTEBqSJGUyzAASMPkxLACxYOJTZyjjCNOANELGQRIIGWSAQUOGVTHWHUxUkKBQMDZWWCASFNJBCDNMQHFQNXDAGYDSRMBxIGRJZLFOYAZRIBTMVGYQjKMXBNRJkBCGMGVFLxQYGSDDSFEyyOXXUCJGBjZOCOWTOFCyUASLqOjQZIBPDCyqJOWHSJFBAIHNHLPKRYFMjxJVEFUkTNSRCUIMxjqjRxCDIZqZZWyZXxOOQOGGNTxDSZIJBVLUWKNzzULSXZPSjZNWXzJXFxTHLPRMUqCSZTMxzXkBFVIMFMkMHSWNGHABTRyNATTXxzLJxzNjPEGPWExGMTSYUEFBOkFUzqGWDXFNjYkWVPYWqPzzDIAWqNKOLWWVjPPxxHByNHEzPUzQyFILyzxLIZUMHzkZKPYKTYXzANZOzkAGqGCyPIKQXzxZQXzXMZBVKNYUZxIZZxCKjkqNBDkHzzxWMyxZxFFKyPCAVUHCCYHECHJJNMYUXVUjVXRjMyqFXXPyAGEQOVZy
+# PDqWHCJDGkOxMSkPTNABAAHAXxRLTZxEXMZzWPDQVHKFXzyExRRRJVBGWHOFRHHSkqxqJABBSAjFNFKLFqEJMYOzZSkVyLQZLUTLPTLUPZSWHSAqBPWORGHPkITzTYTUSQjBBONKBSUSxUZzEVGKZDEzDAQGHFCSEVXHGEBTkPFFNPLCQGZzKJNJGLZKAVOKGZMRZGFICjJUDAAZCyIqARkSOXIMBTjBBBQCVZSYSqYCQkqIGDJAQBDCJTWAjDjQEQWNqjLSCqYFZxQUXHSCKHBGWIYTDWSNIBFHCBVCUFWUQCQGxEjLUCIUTEqUQOWTBCFUHNUjVOPYBYIQWTFkEFATGSMQHSJCjTkqACJRzPVMALXBZGPHkLIJVYBURMjCFBAjjICCRYjWMyqyTWTNIGBQPGjYICIVVEEINVSAqWBWqMAkAOKFQHVAjFHHMVkATGFAGNSUkCDJJSqFWFHMEIZQjUVPyGJUQYqBJHzSVZxQSJQPWLQTVUkQIXVQGSXCWUGjCLQYXXCLXRUSJMICBkBjkyUOBLGWjJJBPGUjMUJVCDPPXCUPKQSGPGONXWFzLXUTRRTMzIqGICINKxFSTVPyROKzFyLLFWjzxGqXWMkNyFSTQKLGNTXKzUCDLQqKZWYHEMjMOCDPDZqCyOqHxNHXxXJqQZyYTUZSOLCQQUFkMWTzQjYOqVXLDOjVzCkRzzqNACkRVJZOjjXJxzXUqHZUqTxyTyDYVBPkzVNDORQzzPFJzDKPAzqBXFkzMAkQYLZxBKKzzXFCzRxTEGVJXCTHVDHEMJLkPTUEPMzzzWZTkXHUUVLZqICWQqILAqQIxFFVTCSyWTKWyHJTkQWyxzYAXPMKXYI

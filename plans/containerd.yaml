@@ -4,7 +4,8 @@
 #   Maintenance   installs containerd 2.3.8, which needs a reboot; reboots the nodes that need it
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  stay available, if the other nodes have capacity for their pods
-#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Data          kept: no evicted pod has data on its node
+#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; pods without a controller stop the run
 #   Rollback      not applicable: the Kubernetes version does not change
 #   Waivers       none
 #
@@ -22,7 +23,8 @@ preflight:
   result: info
   message: "cp1, cp2, cp3, w1, w2, w3: containerd changes from 1.7.24 to 2.3.8; by default, containerd 2 enables NRI and CDI, lets pods use ping and ports below 1024 without privileges, and blocks io_uring in the RuntimeDefault seccomp profile"
   fix: "if kubespray, KubeOne or another tool installs it, set this version there"
-applications: {}
+applications:
+  data: {}
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -127,4 +129,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGjyZNWkOQMYAYQDzAWYyPIOqJEPPRFWKJHWBLKNFCPVNJXjzIRNQQEHNUJEXWDBYYGYZGqkYLGEJxCWkAyqLyUUKJNBSAKYYYOYkzJQZDxRqFABDMRAXQXHDDyyPJRCUHNVYACLBIRYKDLADCxECGjNWjEBALXKGZzRFGDqqzGQLkFQPJUMECDEqQNGBPRRKDjOjPBYNJQTIJCOzxFEOCGFkCAWVFZHMNECWxCAqDJJWjGFPCSFZEqZTUMOxUxEHUXDDLWEXSVPqGEMGGzGPHyAFjYqTCKNCMUxkZSqUTUFTVXBRDzIVTjKkWkDLjZGATRILBRkyPDTZjDCKBHYJIBRCNUkzLTASUSAyYIESWYzMIRIOWqKOqBABMIxLkISTIAkLMPSUWqURQWQRkXPBQWLVZVGPXZOBZYKWMIqIQXPCMJxTVGTMWzkZYzQUBzIJByTzxXFHHkHUQXDxMZCHzOKqTqZjOKkzQZjFVBkZzCjUEqWCTOKVFTEMLTqQHODOJPJGIWOWUKIYkLJXGUVEMzEDxBzyCkFBzKSVZxzNFBCWLzLJNZDRZOTjIBGPyxHVVJLqLXLQTNkLHCRKVRPkFUOzjHzASjGkZDPA
+# PDqWHCJDGjyZNWkOQMYAYQDzAWYyPIOqJEPPRFRKOHWBLKNFCPVNJXjzIRNQQEHNUJEXWDBYYGYZGqkYLGEJxCWkQOzkzUWOAKqSQKRzYKYkzJQZDxRqFABDMQQAFLXRxyBQZRCUHNVYACLBAQqCRjyAAFUSJTJWLIQNAkIMFQzPLQCZAAOkIzDIYIEGFXRZTzUqEWGFUMFzJMEBZGCDBqJkDUURYYYHjERELTUyKkQINSFBGHKYNqKKWEUDSNZTkJyZXkVQjSqANyxSyIVRZzPQQZqRxPyAHITSMRNUNSDXPGNSOOQODDXZRDHMVUFSGXXCLqyMBHSzPWEHOzPESUCKzBAGSIGSOZJqyLHZGSIJkDxENWALRSHBSkBJjIEPTBHKzjEUEqNxWAGVNUFPNLMINZXYZLFjMjTPkqTAqqFLGEOEIJXZHEyZKTJyLPxqqNYKBzUEQxJXzkSTTxTSJLRyGNRLQXFOZyMxHFJzzNjFVBkZzCjUEqWCTOKVFTEMLTqQHODOJPJGIWOWUKIYkLJXGUVEMzEDxBzyCkFBzKSVZxzNFBCWLzLJNZDRZOTjIBGPyxHVVJLqLXLQTNkLHCRKVRPkFUOzjHzATMGRZEQA

@@ -3,7 +3,8 @@
 #   etcd          3.6.8 -> 3.7.0
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  stay available, if the other nodes have capacity for their pods
-#   Drains        4 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Data          kept: no evicted pod has data on its node
+#   Drains        4 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; pods without a controller stop the run
 #   Rollback      possible to v1.36.3, from backups on the control planes
 #   Waivers       none
 #
@@ -29,7 +30,8 @@ preflight:
 - check: machine-drains
   result: info
   message: "if a drain in MachineDeployment kube-system/prod-pool2 takes longer than 2 h (the default of machine-controller's -skip-eviction-after), the Machine is deleted regardless of PodDisruptionBudgets"
-applications: {}
+applications:
+  data: {}
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -199,4 +201,4 @@ machineDeployments:
 - {namespace: kube-system, name: prod-pool1, uid: 00000000-0000-4000-9000-000000000001, api: cluster.k8s.io/v1alpha1, replicas: 2, version: v1.36.3, strategy: RollingUpdate}
 - {namespace: kube-system, name: prod-pool2, uid: 00000000-0000-4000-9000-000000000002, api: cluster.k8s.io/v1alpha1, replicas: 4, version: v1.36.3, strategy: RollingUpdate}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGkOxLSkOkMYBABOQLqExExMCqEyPQWDYjzzQRSHBJSNUKUyDJBIPJkjLYSkGIRKCjKRPLJSLQEJEQXSSyxyJUGkxQTxjRxJYYQOCQyVFTNxNBLqPZzRYXFyDVCAyEBUKZWLPKXYkGUDUqEYDSUMQAyWZqjQKRCxZYANRMXBFyUDHjHGPTDZMSPUPJVyPzyONTZDCJAAYMJVHxJRDIBJWSQRHIJICKMQEXOQKIFSKLEJZxJCISxMGIZBDFWkEIAYSjxFKLHXRODWEVYTQIICJLLHFHYLxSTTAVSUxNNSEEVJyHABBNzRBEOAWUGANXSCQRzAkXxYJDNCDEMOOCMkAALCRIDHBTXPVROIHVjxJjUIxEJESPKXOHNHMHWMXFULECFSSTFBGJxTAkZqJRjWUjWOUXLqJyCIWDQEHXBUVMTSMLCUKDZCyWVSGPIEZNMQRKQUMQxJNTTXMHDUUDFPTPPOHLWEOGyTGVzRYCxVVXPSKMzLWyDDXRPNAKqZXUBjBLYUMQCYGPHBUDzUHCDZFySOIFMFPSIYLzEkTBZBXDLZDKOIMFMHqGCWEGCERQkSyyZPQxIYTDZHPPxDBzYQqMQRGFzqRURWGzMIOxYDWSPFPHWHzEFTBUZLxHUjOGPOxzYBPHVSMNq
+# PDqWHCJDGkOxLSkOkMYBABOQLqExExMCqEyPQWDYjzzQRSHBJSNUKUyDJBIPJkjLYSkGIRKCjKRPLJSLQEJEQXSSyxyJUGkxQTxjRxJYEQSjXFqOGzjjAXYzTzDROLqHKEBqKDIUTMWyXPZWNIHJYJQGFIZQBxFSZVAVCFkTQEkSZOCKxIGzUOEyGHSZGzIyTPqPxqqkHWGUQABRYTKPYTCHQCTNFBCOQSQEUZAIOZAUSLMUWITDYSMRFjYqRSCGLJWISBREVjKUUPPDqHMJLRHBQQECUWOLPUXLFHOALBJjjkMJJKTMMAKDkkCCKqBMIIAkPENBDjBXPkYTGjEGIYUqExWAAWFCQCODHOXLCqQzLVSTVMRjISJEyVOMOjOZPMZOLIWJELFFEKCNTkGBVTQTDVNZXMVIOXYTyEZMHAIPMDBLZHEIWFIVHWFNNLMMyQJCYZJDVBIJBjjjHDOYOHJJGOzGqyUPXMIMPxOMLkDQHkLKOzEUkyzMqCHzCySBVxTPIDUCXRIJAFYMyKDIHzAPEHSLzEUQKqKPERYWyJXWBSDPGTSGWqQYKYPIMFMIMEJDDXFqxSzRYRRHHSOOxjODzRBYZBKMLkZDLDEMyqQxZQPNEjKyPMPzIPGDJSXjPJUMMyxjzUCZYRjMWE

@@ -4,6 +4,7 @@
 #   Maintenance   rolls out the current kubeadm-config and kubelet-config
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  keep running: no node is drained
+#   Data          kept: no node is drained
 #   Drains        none
 #   Rollback      not applicable: the Kubernetes version does not change
 #   Waivers       none

@@ -3,7 +3,8 @@
 #   etcd          3.5.24 -> 3.6.5
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  stay available, if the other nodes have capacity for their pods
-#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Data          kept: no evicted pod has data on its node
+#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; pods without a controller stop the run
 #   Rollback      possible to v1.33.4, from backups on the control planes
 #   Waivers       none
 #
@@ -23,7 +24,8 @@ preflight:
   nodes: [cp1, cp2, cp3]
   message: "etcd is at 3.5.24, but the upgrade to v1.34 requires 3.5.26 first: if a member is older, members that were removed long ago can reappear in etcd 3.6 and break quorum"
   fix: "the plan first upgrades every member to 3.5.32-0, one at a time; https://etcd.io/blog/2025/zombie_members_upgrade/"
-applications: {}
+applications:
+  data: {}
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.33.4
@@ -189,4 +191,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGkOxKPLODQYQYBPAVMMExHIFEXzEQLHGGAKCKIXOCZDAEXZzAKyLXYzRBQOBXSJWVEERKyQSkzkWjkPUDHXJHWzLRAUKDBHBQMyzXDxHTzZqJLzHLEBRUAZqWyYjjzkLkABKRXAYBCVLTxPZyCDRZKAHRxQHRRYCVIHOzNKzPFENBHAkqOCQSQSRWNWGzOHIjJFMEBAXBXUEIKYIWWDBIDOkYLAITQRqVZykKqGJFTEzEBIKZTADSqjjYEUIKVCMzILIxGFkLWAOAEEQQTOKHxDSBQEYKNCPFHOUAKKqIkTUMNjQLKXNSKDqQXCjUyjCQCHYBKPKMVEOMLJULKxkDDPyGVYFEAHGLZQQODqGBZjzMVqAzLIIVLOACYRAIAyNMRxZBzEqSYDKZSLDPjKXGXQEBEAXCkWTDGLTVATAkZQGLjZFFVKWNzAAqXQSKLjYLTMPWDAKCqDFKHEYHyYEYNUYZFDDGOPAJTzKCZzSKyQMSTRUzEJWTqQJjPSBjjTSJzKXBRYjxZOMGGkMXDFCNxyQRRHZRPyDqMQWVVyZzxQZWKGqSEkTZUPDNxkTKKDE
+# PDqWHCJDGkOxLOjOAQYQYBOQLxAUXTOKWFRSOLXGMMJCOFWkVUIIRXZHjIzIMYKGHQCNWUCkFFZBHXkTHqkzUCHXMDSTIYWNqkNPBLRqkHRyCyMqPBqRUNNAkkAkBxTFzWLUVVJBUYVQGHRTjYkBqzUTAMjyPkQMDxMCBVLOFWkQWDYBVJYWKORTCFEkIFBMxyqGQUSTUAAGODPCHkHCBZHMSLKMWEQGBkIYXyNFVqTExSASBKPKCIAEIkSDBAqRKJKCTUUWODqNRkIECEkACCOEZVJUXWqQISLWUIMEFMUISUkPLTRRLFEKDFFXJGkBFHMSYEGAMzAGJNOUAVqQTDPGKjqPJxRTOCBAGYOLWCBIOXFkDLNQTIGWGVJUkMEERCQIAYRMNOIOYGFGBKWMCzDqSURUqQURQBUGZUqRUkODkQVYYHGNMjqYWKGPQAOSkUVUxFCMkDNARCRGAZKyVBEzLATAXTDEUGMWYqBGPzUJTzAKGRMYSJSzSETNyMCNHjQCNNjURVLKZUOKGWxMERVTNRZAXTLYJzqABOjNjQXLHzkBTMUNZEBXkLDxjGYJPIUKM

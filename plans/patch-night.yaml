@@ -4,7 +4,8 @@
 #   Maintenance   installs security operating system updates, which cannot be undone; reboots the nodes that need it
 #   API           stays available if 192.0.2.1:6443 fails over: control planes restart one at a time
 #   Applications  stay available, if the other nodes have capacity for their pods
-#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; emptyDir data is deleted; pods without a controller stop the run
+#   Data          kept: no evicted pod has data on its node
+#   Drains        6 nodes, timeout 15 min (pods can extend it to 2 h); they wait for unfinished work; pods without a controller stop the run
 #   Rollback      not applicable: the Kubernetes version does not change
 #   Waivers       none
 #
@@ -19,7 +20,8 @@ cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2
 # Findings of the checks. Every check that is not listed here has passed.
 preflight:
 - {check: os-updates, result: info, message: "on every node: 3 security updates, including libssl3 3.0.18-1~deb12u1, linux-image-amd64 6.1.158-1"}
-applications: {}
+applications:
+  data: {}
 availability: {write: lease/upgrade-cp-probe, everySeconds: 1}
 hops:
 - from: v1.36.3
@@ -121,4 +123,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGjyZNWkOYMQAYQDzUXFNqKqCRGBRzqRRYZQLKDkLUyXFGzkzxYSzOjQXJXNCGAUMxXADSyIZRFXMkXILkyTUFKABSVQqGJyZxXHkNYzDMQMCALKOPQVHHzDTQKSCxNEDAjOPPjEFqSqQqSFUFHNLRBIWKSNDMJqXPMyxILSJSMNHQjACXUxCNYUJFZOGWZjEjSDQjqBCATRXDZVTIXGSKACBSZPASNNKKJAxYLAABxANJFSYBxOIyTQQOKRDTVMPxxByJSPJXyAHTLIOPSHGqBLVWCjEQGVZYMyRPCUQLIkYOPBYOkSAHLkBFxXXKBYSQLTjINXQKjTXkKNINQByQODLCOJyIUIJCxNUqXVZCSxkHPQLVQYkOSJWSzNWEkTxUjjSPyWKyGEQjqFBQCIqyODFFqHHIGqDTVFDUHWPzXyOkjNyWLOkVQZQzRNAKUjSqNGAjOFACNzABSKZSHNWXCKxMVXyZYyKUHVFXBHyAqDRPPKkqUqOTZHWWIVYPLRjSRRHyUOVVSVUzqxLUPSzPDHPPyDyKJZUxKFkG
+# PDqWHCJDGjyZNSMOYMQAYQDzUXFNYKqCYPREGPWGDCWPMMHNVDJjVPjzOzERxTNCSHTIQADDHPYFxXQGUJVXHxjMZqUYPEIFWPOxBCLXzOZyxOEqCQBSRRNQJVSYUzjKSDCDJIOXQCYxMWjGLkLQDMVYELHMZNBAxRBEqJTXPKUEjYUXDSyDJYNNDBBKJEJOJTIDHIUXSqGzYSAIZLRUYZqNTJFQGCEZHMSxIXQERPkZWGPAAEIEHCLVZzjWRWCDJYqKLyXRWOHTYOXxCqYKzRMAZXISZIAOTILLFYZHkRZqCCBJTAUyJQMQIHNxAEXWzRIkPQCNMMUYSDVMjjUVyKQKxEAFVSXCMLRDYKHBVLFxCCUVUJkxNNQNJHGCDqPGzJMEZQLGLRxKFKyqVzMMBTYUGDYNTDyZxNxkUDOBJYSRkDzHNkzPCxGzJFXxkIIzPjWYEMNJzVCAkPSHEzyABEUTEKkzOEWkJLPxRZOOUHVFXBHyAqDWPPKkqQqOVZHWXIVYPNRjSSRHyUOVUSVjXyOVKHZVXYzkkxQXSAjQASFzK

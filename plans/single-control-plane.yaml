@@ -3,6 +3,7 @@
 #   etcd          3.6.8
 #   API           requests wait while cp1, the only control plane, restarts (in 1 stage)
 #   Applications  keep running: no node is drained
+#   Data          kept: no node is drained
 #   Drains        none
 #   Rollback      possible to v1.36.3, from backups on the control planes
 #   Waivers       none

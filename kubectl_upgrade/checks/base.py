@@ -7,6 +7,7 @@ from typing import Literal
 
 from kubectl_upgrade.model.configuration import Difference, Settings
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.nodes import NodeObject, nodes_to_drain
 from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import shortened_change, some_of
@@ -148,6 +149,8 @@ class CheckContext:
     """the plan drains nodes; users can remove those steps"""
     keeps_unmanaged: bool = True
     """drains stop at a pod without a controller instead of deleting it"""
+    consent: Consent = field(default_factory=Consent)
+    """only the values of --may-lose; `run_checks` applies waivers"""
     waits_for_work: bool = True
     """drains wait for pods whose work an eviction would lose"""
     keeps_majority: bool = True

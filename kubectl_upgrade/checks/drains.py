@@ -1,4 +1,4 @@
-"""Checks what can block a drain or lose data in it: pods, their volumes and PodDisruptionBudgets."""
+"""Checks what can block a drain: pods without a controller, and PodDisruptionBudgets."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 
 
@@ -151,21 +151,21 @@ def _finding(budget: Pdb, pods: Sequence[MovingPod], *, can_surge: bool) -> Find
 
 def _stopped(pods: Sequence[MovingPod]) -> str:
     """Nodes come in the order in which they are drained."""
-    nodes = list(dict.fromkeys(pod.node for pod in pods))
-    return f"the drain of {some_of(nodes)} waits for {some_of([str(pod) for pod in pods])}"
+    return f"the drain of {_nodes_of(pods)} waits for {some_of([str(pod) for pod in pods])}"
 
 
 def _look(budget: Pdb) -> str:
     return f"find and fix the cause: kubectl -n {budget.namespace} describe pdb {budget.name}"
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pods"))
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pods"), waiver_destroys=True)
 def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every pod on a node that will be drained has a controller that recreates it.
 
     Nothing recreates a pod without a controller after its node is drained. So a drain stops there, as `kubectl
     drain` does without --force (https://kubernetes.io/docs/reference/kubectl/generated/kubectl_drain/), with the
     control plane upgraded and the workers not. A pod that runs to completion does not count: the drain waits for it.
+    A waiver covers only the pods that the plan lists with it.
     """
     order = {node.name: place for place, node in enumerate(context.drained(facts.nodes))}
     if not order:
@@ -175,42 +175,29 @@ def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield Finding(Level.WARN, message, fix="grant what `kubectl upgrade-cp rbac` prints, then plan again")
         return
     alone = [pod for pod in facts.pods if not pod.managed and pod.node in order]
-    if lost := sorted(str(pod) for pod in alone if pod.node in context.replaced and not pod.finishes):
-        yield Finding(
-            Level.WARN if context.drains and not context.keeps_unmanaged else Level.BLOCKER,
-            f"no controller would recreate {some_of(lost)}: a rollout deletes such pods with their Machines",
-            fix="move them or give them a controller; or waive this to accept their loss",
-        )
-    alone = [pod for pod in alone if pod.node not in context.replaced and not (pod.finishes and context.waits_for_work)]
-    if not alone:
-        return
+    # nothing waits for a pod on a Machine, but a rollout is not held up for one that ends by itself either
+    alone = [pod for pod in alone if not (pod.finishes and (context.waits_for_work or pod.node in context.replaced))]
     alone.sort(key=lambda pod: (order[pod.node], pod.namespace, pod.name))
-    nodes = list(dict.fromkeys(pod.node for pod in alone))
-    gone = f"no controller would recreate {some_of([str(pod) for pod in alone])}"
-    if not context.keeps_unmanaged:
-        yield Finding(Level.WARN, f"{gone}, and the plan deletes them (unmanagedPods: delete) on {some_of(nodes)}")
-        return
-    message = f"{gone}: the drain of {some_of(nodes)} stops there"
-    fix = "move them or give them a controller; or waive this, and the plan deletes them (unmanagedPods: delete)"
-    yield Finding(Level.BLOCKER, message, fix=fix)
+    deletes_all = context.drains and not context.keeps_unmanaged
+    accepted = [pod for pod in alone if deletes_all or context.consent.covers(str(pod))]
+    if accepted:
+        yield Finding(Level.WARN, f"{_not_recreated(accepted)}, and the plan deletes them on {_nodes_of(accepted)}")
+    refused = [pod for pod in alone if not (deletes_all or context.consent.covers(str(pod)))]
+    on_machines = [pod for pod in refused if pod.node in context.replaced]
+    in_place = [pod for pod in refused if pod.node not in context.replaced]
+    for pods, effect in (
+        (on_machines, "a rollout deletes such pods with their Machines"),
+        (in_place, f"the drain of {_nodes_of(in_place)} stops there"),
+    ):
+        if pods:
+            fix = "move them or give them a controller. To accept their loss, waive this check; "
+            fix += f"`--may-lose {pods[0].namespace}` also covers the pods that appear in that namespace later"
+            yield Finding(Level.BLOCKER, f"{_not_recreated(pods)}: {effect}", fix=fix, losses=tuple(map(str, pods)))
 
 
-@Check(levels=(Level.INFO,), reads=("nodes", "pods"))
-def empty_dir(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """No pod on a drained node keeps data in an emptyDir volume, which the drain would delete.
+def _not_recreated(pods: Sequence[MovingPod]) -> str:
+    return f"no controller would recreate {some_of([str(pod) for pod in pods])}"
 
-    A queue or a cache in an emptyDir volume is lost with its pod
-    (https://kubernetes.io/docs/concepts/storage/volumes/#emptydir). Every drain deletes such data, so this check says
-    in advance how many pods lose some.
-    """
-    names = {node.name for node in context.drained(facts.nodes)}
-    if not names or isinstance(facts.pods, Unknown):
-        return  # unmanaged-pods reports it
-    # no pod names: they change with every rollout, and the plan would change with them
-    spaces = Counter(pod.namespace for pod in facts.pods if pod.empty_dir and pod.node in names)
-    if not spaces:
-        return
-    where = some_of([f"{count} in {space}" for space, count in sorted(spaces.items())])
-    message = f"drains delete the emptyDir volumes of {several(spaces.total(), 'pod')}: {where}"
-    fix = "`emptyDir: stop` in the plan's drain-node steps stops the run at such a pod instead"
-    yield Finding(Level.INFO, message, fix=fix + (", except on Machines" if context.replaced else ""))
+
+def _nodes_of(pods: Sequence[MovingPod]) -> str:
+    return some_of(list(dict.fromkeys(pod.node for pod in pods)))

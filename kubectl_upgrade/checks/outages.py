@@ -85,9 +85,10 @@ def _exhausted_budgets(pods: Sequence[MovingPod], budgets: Sequence[Pdb]) -> lis
 
 
 def _way_out(facts: Facts, pods: Sequence[MovingPod]) -> str:
-    """Suggest another node only if one of the pods could run there."""
+    """Suggest another node only if one of the pods could run there, and has no data to leave behind."""
     volumes = {} if isinstance(facts.volumes, Unknown) else facts.volumes
-    unbound = [pod for pod in pods if not any(map(volumes.get, pod.claims))]
+    local_claims = {claim for claim, volume in volumes.items() if volume.affinity or volume.host_path}
+    unbound = [pod for pod in pods if local_claims.isdisjoint(pod.claims) and not pod.has_host_path_state]
     for node in facts.control_planes:
         is_only_taint = [taint.key for taint in node.taints] == [_CONTROL_PLANE_TAINT]
         elsewhere = (pod for pod in unbound if pod.node != node.name)

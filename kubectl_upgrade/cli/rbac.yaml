@@ -14,7 +14,7 @@ rules:
 - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets], verbs: [list]}
 - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
 - {apiGroups: [storage.k8s.io], resources: [csinodes], verbs: [list]}
-# to know which pods a local volume keeps on their node; without this, a drain evicts them first, like any other pod
+# to know which volumes are on one node; without this, claims cannot be checked for data that a drain or rollout loses
 - {apiGroups: [""], resources: [persistentvolumes], verbs: [list]}
 # a drain waits for the pods of Jobs that have no retry left; without this, it waits for those of all Jobs
 - {apiGroups: [batch], resources: [jobs], verbs: [list]}

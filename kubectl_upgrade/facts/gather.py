@@ -18,7 +18,7 @@ from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.machines.settings import with_settings
 from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes_apart
-from kubectl_upgrade.facts.placement import read_volume_affinities
+from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import (
     by_namespace,
     read_advertised_endpoint,
@@ -37,7 +37,7 @@ from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.network import PodNetwork
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, nodes_to_drain
 from kubectl_upgrade.model.packages import ImageSeen
-from kubectl_upgrade.model.placement import VolumeAffinities
+from kubectl_upgrade.model.placement import Volumes
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.workloads import Controllers
@@ -100,7 +100,7 @@ async def gather(
             probe_workers,
             (*usual, *on_demand),
         ),
-        _drains(api, nodes, None if target and machines.replaced(target) else target),
+        _drains(api, nodes, None if target and machines.replaced(target) else target, machines),
         _network_and_admission(api, nodes, pod_security_level(namespace, pods), config.image_repository),
     )
     return Facts(
@@ -161,7 +161,7 @@ async def ask_for_drains(world: World, facts: Facts) -> Facts:
     """Adds pods and PodDisruptionBudgets to the facts, if they were left out because no drain was expected."""
     if facts.pods != _NOTHING_DRAINED:
         return facts
-    pods, budgets, controllers, volumes = await _drains(world.cluster, facts.nodes, None)
+    pods, budgets, controllers, volumes = await _drains(world.cluster, facts.nodes, None, facts.machines)
     return replace(facts, pods=pods, budgets=budgets, controllers=controllers, volumes=volumes)
 
 
@@ -268,8 +268,8 @@ async def _network_and_admission(
 
 
 async def _drains(
-    api: Cluster, nodes: Sequence[NodeObject], target: Version | None
-) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]], Controllers, Maybe[VolumeAffinities]]:
+    api: Cluster, nodes: Sequence[NodeObject], target: Version | None, machines: Machines
+) -> tuple[Maybe[tuple[MovingPod, ...]], Maybe[tuple[Pdb, ...]], Controllers, Maybe[Volumes]]:
     """The pods that drains will evict, with their PodDisruptionBudgets, controllers and volumes. All pods are listed in
     pages, because one request per node would mean thousands of requests.
     """
@@ -280,7 +280,7 @@ async def _drains(
     controllers = await read_controllers(api, () if isinstance(pods, Unknown) else {pod.kind for pod in pods})
     pdbs = matchers if isinstance(matchers, Unknown) else tuple(matcher.budget for matcher in matchers)
     has_claims = not isinstance(pods, Unknown) and any(pod.claims for pod in pods)
-    return pods, pdbs, controllers, await read_volume_affinities(api) if has_claims else {}
+    return pods, pdbs, controllers, await read_volumes(api) if has_claims or machines.owners else {}
 
 
 async def _required_config_map(api: Cluster, path: str) -> Json:

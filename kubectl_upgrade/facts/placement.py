@@ -1,10 +1,10 @@
-"""Reads what ties pods to nodes: their own spec, and the node affinity of their PersistentVolumes."""
+"""Reads what ties pods to nodes: their own spec, and their PersistentVolumes."""
 
 from functools import lru_cache
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.shapes import VolumeShape
-from kubectl_upgrade.model.placement import NodeSelector, Placement, Requirement, Toleration, VolumeAffinities
+from kubectl_upgrade.model.placement import NodeSelector, PersistentVolume, Placement, Requirement, Toleration, Volumes
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -29,19 +29,30 @@ def claims_of(pod: Json) -> tuple[str, ...]:
     return tuple(f"{pod['metadata']['namespace']}/{source['claimName']}" for source in sources if source)
 
 
-async def read_volume_affinities(cluster: Cluster) -> Maybe[VolumeAffinities]:
-    """A PersistentVolume names its claim, so the claims need not be read. The permission is optional."""
-    listed = cluster.list_mapped("/api/v1/persistentvolumes", _volume_affinity, shape=VolumeShape)
-    volumes = await unless_forbidden(listed, "list persistentvolumes")
-    return Unknown(volumes.reason, needed=False) if isinstance(volumes, Unknown) else dict(volumes)
+async def list_volumes(cluster: Cluster) -> Volumes:
+    """A PersistentVolume names its claim, so the claims need not be read."""
+    return dict(await cluster.list_mapped("/api/v1/persistentvolumes", _keyed_volume, shape=VolumeShape))
 
 
-def _volume_affinity(volume: Json) -> tuple[str, NodeSelector | None] | None:
-    # a released volume still names its former claim, whose name a new claim may have
-    if volume.get("status", {}).get("phase") != "Bound":
+async def read_volumes(cluster: Cluster) -> Maybe[Volumes]:
+    """Like `list_volumes`, for those who can do without them."""
+    volumes = await unless_forbidden(list_volumes(cluster), "list persistentvolumes")
+    return Unknown(volumes.reason, needed=False) if isinstance(volumes, Unknown) else volumes
+
+
+def _keyed_volume(raw: Json) -> tuple[str, PersistentVolume] | None:
+    spec, phase = raw["spec"], raw.get("status", {}).get("phase")
+    is_retained = phase == "Released" and spec.get("persistentVolumeReclaimPolicy") == "Retain"
+    if phase != "Bound" and not (is_retained and spec.get("claimRef")):
         return None
-    claim, required = volume["spec"]["claimRef"], (volume["spec"].get("nodeAffinity") or {}).get("required")
-    return f"{claim['namespace']}/{claim['name']}", _node_selector(required) if required else None
+    required = (spec.get("nodeAffinity") or {}).get("required")
+    volume = PersistentVolume(
+        name=raw["metadata"]["name"],
+        claim=f"{spec['claimRef']['namespace']}/{spec['claimRef']['name']}",
+        affinity=_node_selector(required) if required else None,
+        host_path=(spec.get("hostPath") or spec.get("local") or {}).get("path", ""),
+    )
+    return volume.name if is_retained else volume.claim, volume
 
 
 def _node_selector(raw: Json) -> NodeSelector:

@@ -1,14 +1,17 @@
 """Reads which images pods use and which nodes have them, for a cluster that may have no registry."""
 
 from collections import defaultdict
+from collections.abc import Collection
+from itertools import chain
 from typing import NamedTuple
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import must_move
 from kubectl_upgrade.facts.shapes import NodeImagesShape, PodImagesShape
+from kubectl_upgrade.model.nodes import TagDigests
 from kubectl_upgrade.model.packages import PodImage
-from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
 
@@ -42,6 +45,27 @@ async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
         PodImage(image=image, always_pulled=always, of_kubeadm=of_kubeadm, missing_on=missing[image])
         for image, always, of_kubeadm in sorted(kinds)
     )
+
+
+async def read_tag_digests(cluster: Cluster, tags: Collection[str]) -> Maybe[TagDigests]:
+    """Which image each node has under these tags."""
+    wanted = {_short_name(tag) for tag in tags}
+
+    def tagged(node: Json) -> list[tuple[str, str, frozenset[str]]]:
+        found = []
+        for names in (image.get("names") or () for image in node.get("status", {}).get("images") or ()):
+            for tag in wanted.intersection(_short_name(name) for name in names if "@" not in name):
+                digests = frozenset(name.partition("@")[2] for name in names if "@" in name)
+                found.append((tag, node["metadata"]["name"], digests))
+        return found
+
+    listed = await unless_forbidden(cluster.list_mapped("/api/v1/nodes", tagged, shape=NodeImagesShape), "list nodes")
+    if isinstance(listed, Unknown):
+        return listed
+    by_tag = defaultdict[str, dict[str, frozenset[str]]](dict)
+    for tag, node, digests in chain.from_iterable(listed):
+        by_tag[tag][node] = digests
+    return {tag: by_tag[_short_name(tag)] for tag in tags}
 
 
 def _uses(pod: Json) -> list[_Use] | None:

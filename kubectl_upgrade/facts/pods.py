@@ -2,7 +2,7 @@
 which the API shows as mirror pods.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -10,12 +10,13 @@ from sys import intern
 
 from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.local_volumes import local_volumes_of
 from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.nodes import MovingPod, Pdb, TaggedImage
 from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -74,26 +75,41 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
     metadata, status, owner = pod["metadata"], pod.get("status", {}), controller(pod)
     labels, annotations = metadata.get("labels") or {}, metadata.get("annotations") or {}
     failures = annotations.get(_INDEX_FAILURES, "")
+    kind, claims = intern(qualified_kind(owner)) if owner else "", claims_of(pod)
+    do_not_evict = next((f"{k}={v}" for k, v in _DO_NOT_EVICT.items() if annotations.get(k) == v), "")
+    local_volumes = local_volumes_of(pod, kind, asks_to_stay=bool(do_not_evict))
+    keeps_data = claims or any(volume.host_path and volume.holds_state for volume in local_volumes)
     return MovingPod(
         namespace=intern(metadata["namespace"]),
         name=metadata["name"],
         node=intern(pod["spec"]["nodeName"]),
         managed=owner is not None,
         owner=intern(owner["name"]) if owner else "",
-        kind=intern(qualified_kind(owner)) if owner else "",
+        kind=kind,
         revision=intern(labels.get("controller-revision-hash") or labels.get("pod-template-hash", "")),
         finishes=pod["spec"].get("restartPolicy", "Always") != "Always",
         index_failures=int(failures) if failures.isdecimal() else 0,
-        do_not_evict=next((f"{k}={v}" for k, v in _DO_NOT_EVICT.items() if annotations.get(k) == v), ""),
+        do_not_evict=do_not_evict,
         grace_seconds=pod["spec"].get("terminationGracePeriodSeconds", 0),
         start_seconds=_expected_start_seconds(pod),
-        empty_dir=keeps_empty_dir(pod),
+        local_volumes=local_volumes,
+        images=tuple(_tagged_images(pod)) if keeps_data else (),
         pending=status.get("phase") == "Pending",
         ready=is_ready(pod),
         budgets=budgets,
         placement=placement_of(pod),
-        claims=claims_of(pod),
+        claims=claims,
     )
+
+
+def _tagged_images(pod: Json) -> Iterator[TaggedImage]:
+    """An image that was imported instead of pulled has no digest of a repository, so nothing can be compared."""
+    statuses = pod.get("status", {}).get("containerStatuses") or ()
+    digests = {status["name"]: status.get("imageID", "").partition("@")[2] for status in statuses}
+    for container in pod["spec"].get("containers") or ():
+        if (digest := digests.get(container["name"])) and "@" not in container["image"]:
+            always_pulled = container.get("imagePullPolicy") == "Always"
+            yield TaggedImage(intern(container["name"]), intern(container["image"]), intern(digest), always_pulled)
 
 
 def _expected_start_seconds(pod: Json) -> int:
@@ -148,11 +164,6 @@ def controller(pod: Json) -> Json | None:
     """The owner that manages the object. For a pod, it would start the pod again elsewhere."""
     owners: list[Json] = pod["metadata"].get("ownerReferences") or []
     return next((owner for owner in owners if owner.get("controller")), None)
-
-
-def keeps_empty_dir(pod: Json) -> bool:
-    """Whether it has emptyDir volumes, whose data is lost with the pod."""
-    return any("emptyDir" in volume for volume in pod["spec"].get("volumes") or [])
 
 
 type Selector = Callable[[Mapping[str, str]], bool]

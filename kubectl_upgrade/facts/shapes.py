@@ -67,7 +67,10 @@ class NodeShape(TypedDict, total=False):
 
 
 class _Volume(TypedDict, total=False):
+    name: str
     emptyDir: dict[str, Any] | None
+    ephemeral: dict[str, Any] | None
+    hostPath: dict[str, Any] | None
     persistentVolumeClaim: dict[str, Any] | None
 
 
@@ -91,8 +94,22 @@ class _Probes(TypedDict, total=False):
     livenessProbe: _Probe | None
 
 
+class _Mount(TypedDict, total=False):
+    name: str
+    mountPath: str
+    readOnly: bool
+
+
+class _MovingContainer(_Probes, total=False):
+    name: str
+    image: str
+    imagePullPolicy: str
+    volumeMounts: list[_Mount] | None
+
+
 class _PodSpec(TypedDict, total=False):
-    containers: list[_Probes] | None
+    priorityClassName: str
+    containers: list[_MovingContainer] | None
     initContainers: list[_Probes] | None
     terminationGracePeriodSeconds: int
     nodeName: str
@@ -113,21 +130,34 @@ class _PodStatus(TypedDict, total=False):
     conditions: list[_PodCondition] | None
 
 
+class _RunningImage(TypedDict, total=False):
+    name: str
+    imageID: str
+
+
+class _MovingPodStatus(_PodStatus, total=False):
+    containerStatuses: list[_RunningImage] | None
+
+
 class PodShape(TypedDict, total=False):
     """The fields of a pod."""
 
     metadata: _Metadata
     spec: _PodSpec
-    status: _PodStatus
+    status: _MovingPodStatus
 
 
 class _VolumeSpec(_Affinity, total=False):
     claimRef: dict[str, Any] | None
+    persistentVolumeReclaimPolicy: str
+    hostPath: dict[str, Any] | None
+    local: dict[str, Any] | None
 
 
 class VolumeShape(TypedDict, total=False):
     """The fields of a PersistentVolume that tie the pods of its claim to nodes."""
 
+    metadata: _Metadata
     spec: _VolumeSpec
     status: _PodStatus
 

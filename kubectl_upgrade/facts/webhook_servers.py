@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kubectl_upgrade.facts import webhook_rules as rules
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volume_affinities
+from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move, selector
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.facts.webhook_rules import Request, Webhook
@@ -80,7 +80,7 @@ class WebhookReader:
 
     async def places_for(self, pods: Sequence[MovingPod], nodes: Sequence[NodeObject]) -> frozenset[str]:
         """Nodes on which a replacement of one of these pods may run: up to two for each pod."""
-        volumes = await read_volume_affinities(self.cluster) if any(pod.claims for pod in pods) else {}
+        volumes = await read_volumes(self.cluster) if any(pod.claims for pod in pods) else {}
         return frozenset[str]().union(*map(Destinations(nodes, volumes).of, pods))
 
     async def servers(self, webhook: Webhook) -> Maybe[Servers]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volume_affinities
+from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready, qualified_kind
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.destinations import Destinations
@@ -57,5 +57,5 @@ async def read_census(cluster: Cluster) -> Maybe[Census]:
         elif kept and kind in {JOB, ""}:
             census.finishing.append(kept)
     census.controllers = await read_controllers(cluster, kinds)
-    census.destinations = Destinations(await read_nodes(cluster), await read_volume_affinities(cluster))
+    census.destinations = Destinations(await read_nodes(cluster), await read_volumes(cluster))
     return census

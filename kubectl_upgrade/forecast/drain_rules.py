@@ -6,12 +6,13 @@ from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.pods import PdbMatcher, controller, is_ready, moving_pod, must_move
 from kubectl_upgrade.forecast.census import Census
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.workloads import STATEFUL_SET, StatefulSet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads import holds
-from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload, is_ignored
+from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json
 
@@ -126,9 +127,7 @@ class DrainRules:
                 keep_majority=self.step.keep_majority and holds.may_need_majority(move.facts),
             )
             is_needed = (
-                move.serves
-                and not is_ignored(move.workload.name, self.ignored)
-                and self.serving(move.workload) <= needed
+                move.serves and not is_named(move.workload.name, self.ignored) and self.serving(move.workload) <= needed
             )
             return not exhausted and not is_needed
         return all(pdb.owner for pdb in exhausted)
@@ -143,7 +142,7 @@ class DrainRules:
         return any(other is not move and operators.isdisjoint(other.pdbs) for other in others)
 
     def _is_last(self, move: Move) -> bool:
-        if not move.serves or move.surge or is_ignored(move.workload.name, self.ignored):
+        if not move.serves or move.surge or is_named(move.workload.name, self.ignored):
             return False
         return self.serving(move.workload) <= 1 and self.census.destinations.cannot_move(move.facts)
 

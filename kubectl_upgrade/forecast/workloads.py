@@ -13,9 +13,10 @@ from kubectl_upgrade.forecast.drain_rules import DrainRules, Move
 from kubectl_upgrade.forecast.replacement import registry_needs, replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.workloads import holds
-from kubectl_upgrade.workloads.health import Workload, is_ignored
+from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 
 
@@ -45,7 +46,7 @@ class Workloads:
         finished = []
         for move, hold in [(move, self.rules.unfinished_work(move)) for move in moves]:
             waits = self.rules.step.unfinished_work != "evict"
-            if hold and hold.waits and waits and not is_ignored(move.workload.name, self.rules.ignored):
+            if hold and hold.waits and waits and not is_named(move.workload.name, self.rules.ignored):
                 self.effects[move.workload][Effect("waits", move.node, reason=hold.reason)] += 1
                 finished.append(move)
             # the pod of a custom resource may be a virtual machine, which a PodDisruptionBudget lets migrate first
@@ -120,7 +121,7 @@ class Workloads:
             await self._delete(self.rules.census.finishing)
             await self.retry_pending(())
         for move in self.pending:
-            if move.down and not is_ignored(move.workload.name, self.rules.ignored):
+            if move.down and not is_named(move.workload.name, self.rules.ignored):
                 self.effects[move.workload][Effect("outage", move.node, reason=move.unschedulable)] += 1
             else:
                 self._record_pending(move, "")

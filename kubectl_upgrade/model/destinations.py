@@ -6,7 +6,7 @@ from itertools import islice
 
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Requirement, VolumeAffinities
+from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Requirement, Volumes
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 
 # a pod that has two nodes to go to survives the drain of either
@@ -16,20 +16,27 @@ _ENOUGH = 2
 class Destinations:
     """The Linux nodes that take new pods. A volume that could not be read rules no node out."""
 
-    def __init__(self, nodes: Iterable[NodeObject], volumes: Maybe[VolumeAffinities]) -> None:
+    def __init__(self, nodes: Iterable[NodeObject], volumes: Maybe[Volumes]) -> None:
         self._nodes = [node for node in nodes if _takes_pods(node)]
-        self._volumes: VolumeAffinities = {} if isinstance(volumes, Unknown) else volumes
-        self._allowed: dict[Placement, frozenset[str]] = {}
+        self._volumes: Volumes = {} if isinstance(volumes, Unknown) else volumes
+        self._allowed: dict[tuple[Placement, int | None], frozenset[str]] = {}
         self._by_label: dict[str, dict[str | None, list[NodeObject]]] = {}
 
     def of(self, pod: MovingPod) -> frozenset[str]:
         """Up to two nodes on which the pod's replacement may run. Its present node may be one of them."""
-        of_volumes = tuple(filter(None, map(self._volumes.get, pod.claims)))
-        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *of_volumes))
-        if placement not in self._allowed:
+        return self._allowed_nodes(pod, _ENOUGH)
+
+    def all_of(self, pod: MovingPod) -> frozenset[str]:
+        """Like `of`, without its limit."""
+        return self._allowed_nodes(pod, None)
+
+    def _allowed_nodes(self, pod: MovingPod, limit: int | None) -> frozenset[str]:
+        affinities = (self._volumes[claim].affinity for claim in pod.claims if claim in self._volumes)
+        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *filter(None, affinities)))
+        if (placement, limit) not in self._allowed:
             allowed = (node.name for node in self._candidates(placement) if _allows(placement, node))
-            self._allowed[placement] = frozenset(islice(allowed, _ENOUGH))
-        return self._allowed[placement]
+            self._allowed[placement, limit] = frozenset(islice(allowed, limit))
+        return self._allowed[placement, limit]
 
     def cannot_move(self, pod: MovingPod) -> bool:
         """Whether the pod's replacement has to wait until its node is uncordoned."""

@@ -26,9 +26,9 @@ from kubectl_upgrade.model.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.machines import Machines
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.network import PodNetwork
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb
+from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, TagDigests
 from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, PodImage, Updates
-from kubectl_upgrade.model.placement import VolumeAffinities
+from kubectl_upgrade.model.placement import Volumes
 from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.system import Boot, Host, Reboot, System
 from kubectl_upgrade.model.try_pod import PodTest
@@ -80,8 +80,10 @@ class Facts:
     budgets: Maybe[tuple[Pdb, ...]] = NOT_ASKED
     controllers: Controllers = field(default_factory=Controllers)
     """read together with `pods`"""
-    volumes: Maybe[VolumeAffinities] = field(default_factory=dict)
-    """read if one of `pods` has a claim"""
+    volumes: Maybe[Volumes] = field(default_factory=dict)
+    """read if one of `pods` has a claim, or if a rollout may delete nodes"""
+    tag_digests: Maybe[TagDigests] = field(default_factory=dict)
+    """read only to plan, for the `images` of `pods`"""
     kept_pods: Maybe[tuple[KeptPod, ...]] = ()
     """read only for nodes whose kubelet is upgraded without a drain"""
     single_replicas: tuple[SingleReplica, ...] = ()

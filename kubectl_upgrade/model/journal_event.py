@@ -276,6 +276,61 @@ class PodsChanged(JournalEvent):
     """all its pods were compared"""
 
 
+class LostVolume(TypedDict):
+    """A volume whose data a workload loses."""
+
+    uid: str
+    """of the pod that a drain evicts; empty in a rollout"""
+    workload: str
+    volume: str
+    node: str
+    deleted: bool
+    """otherwise the data stays on the node"""
+    state: bool
+    """otherwise it is scratch space"""
+
+
+class PodImage(TypedDict):
+    """The image that a container runs under a tag."""
+
+    pod: str
+    workload: str
+    container: str
+    tag: str
+    digest: str
+
+
+@_event("pods-leaving")
+class PodsLeaving(JournalEvent):
+    """A drain or rollout is about to evict pods with local volumes or persistent data. The subject is its target."""
+
+    volumes: Sequence[LostVolume]
+    images: Sequence[PodImage]
+
+
+@_event("pods-stayed")
+class PodsStayed(JournalEvent):
+    """A drain has given up without evicting these pods, so they have lost nothing."""
+
+    uids: Sequence[str]
+
+
+class ChangedImage(TypedDict):
+    """The digests that a workload has run under one tag."""
+
+    workload: str
+    tag: str
+    before: str
+    after: str
+
+
+@_event("images-changed")
+class ImagesChanged(JournalEvent):
+    """The result of comparing the images of `PodsLeaving` with those of the pods' replacements."""
+
+    images: Sequence[ChangedImage]
+
+
 class Period(TypedDict):
     """A period that starts at a time in ISO 8601."""
 

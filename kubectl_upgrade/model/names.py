@@ -89,3 +89,6 @@ OFFICIAL_CONTAINERD_URL = (
 )
 # Not a check: a waiver with this name allows upgrading kubelets to a new minor version without draining their nodes.
 DRAIN = "drain"
+
+# a namespace, or `namespace/name`
+WORKLOAD_NAME = r"[A-Za-z0-9][A-Za-z0-9_.:-]{0,252}(/[A-Za-z0-9][A-Za-z0-9_.:-]{0,252})?"

@@ -2,7 +2,9 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
+from kubectl_upgrade.model.local_volumes import LocalVolume
 from kubectl_upgrade.model.placement import Placement, Taint
 from kubectl_upgrade.model.text import natural_sort_key
 from kubectl_upgrade.model.versions import Version
@@ -75,6 +77,20 @@ def nodes_to_drain(nodes: Iterable[NodeObject], to: Version | None) -> tuple[Nod
     return (*control_planes, *sorted(workers, key=lambda node: node.kubelet))
 
 
+class TaggedImage(NamedTuple):
+    """The image of a running container whose spec names it by a tag."""
+
+    container: str
+    tag: str
+    """with its repository"""
+    digest: str
+    always_pulled: bool
+
+
+type TagDigests = Mapping[str, Mapping[str, frozenset[str]]]
+"""Tag → node → the digests of the image that it lists under this tag."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MovingPod:
     """A pod that a drain has to evict. A cluster may have 50,000, so this keeps only what checks need."""
@@ -99,8 +115,9 @@ class MovingPod:
     grace_seconds: int = 0
     start_seconds: int = 0
     """how much of the time that its probes allow it is expected to need"""
-    empty_dir: bool
-    """it has an emptyDir volume, whose data is lost"""
+    local_volumes: tuple[LocalVolume, ...] = ()
+    images: tuple[TaggedImage, ...] = ()
+    """only if it has a claim, or state in a hostPath"""
     pending: bool = False
     """it has not started yet, so the Eviction API ignores PodDisruptionBudgets for it"""
     ready: bool = True
@@ -112,6 +129,10 @@ class MovingPod:
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
+
+    @property
+    def has_host_path_state(self) -> bool:
+        return any(volume.host_path and volume.holds_state for volume in self.local_volumes)
 
     @property
     def is_one_off(self) -> bool:

@@ -60,8 +60,29 @@ class Requirement(NamedTuple):
 
 type NodeSelector = tuple[tuple[Requirement, ...], ...]
 """A node has to meet all requirements of at least one term. An empty term matches no node."""
-type VolumeAffinities = Mapping[str, NodeSelector | None]
-"""`namespace/name` of each bound PersistentVolumeClaim → the node affinity of its volume, if that has one."""
+
+
+class PersistentVolume(NamedTuple):
+    """A PersistentVolume that holds the data of a claim."""
+
+    name: str
+    claim: str
+    """`namespace/name`"""
+    affinity: NodeSelector | None = None
+    host_path: str = ""
+    """the directory of a hostPath volume or a local volume"""
+
+    def __str__(self) -> str:
+        return f"PersistentVolume {self.name}"
+
+    @property
+    def is_unpinned_host_path(self) -> bool:
+        """An affinity for several nodes declares that they share the directory."""
+        return bool(self.host_path) and self.affinity is None
+
+
+type Volumes = Mapping[str, PersistentVolume]
+"""By their claims. A retained volume is under its own name, because a new claim may have the name of its old one."""
 
 
 class Placement(NamedTuple):

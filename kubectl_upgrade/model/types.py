@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Annotated
 
+from kubectl_upgrade.model.names import WORKLOAD_NAME
 from kubectl_upgrade.model.text import HIDDEN
 
 
@@ -50,6 +51,7 @@ NodeName = Annotated[
         "a node name such as cp-1.example",
     ),
 ]
+WorkloadName = Annotated[str, Pattern(WORKLOAD_NAME, "a namespace, or NAMESPACE/NAME such as shop/web")]
 DeploymentName = Annotated[
     str,
     Pattern(

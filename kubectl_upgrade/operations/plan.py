@@ -26,7 +26,7 @@ from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
 from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
 from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
-from kubectl_upgrade.facts.pod_images import read_pod_images
+from kubectl_upgrade.facts.pod_images import read_pod_images, read_tag_digests
 from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError, UsageError
 from kubectl_upgrade.model.facts import Facts
@@ -99,7 +99,7 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
     if context.replaced:
         facts = await ask_for_drains(world, facts)
     facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, facts, context, options)
+    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
     kept_pods = await read_kept_pods(world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
     facts = replace(facts, kept_pods=kept_pods)
     check_results = run_checks(facts, context, options.waived)
@@ -151,6 +151,11 @@ async def _with_drains_for_settings(world: World, facts: Facts, context: CheckCo
     return await ask_for_drains(world, facts), replace(context, drains=True, drains_all=True)
 
 
+async def _with_tag_digests(world: World, facts: Facts) -> Facts:
+    tags = set() if isinstance(facts.pods, Unknown) else {image.tag for pod in facts.pods for image in pod.images}
+    return replace(facts, tag_digests=await read_tag_digests(world.cluster, tags)) if tags else facts
+
+
 async def _with_surge(
     world: World, facts: Facts, context: CheckContext, options: Options
 ) -> tuple[Facts, CheckContext, Options]:
@@ -177,7 +182,7 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
     facts = await ask_for_images(world, facts, snapshot_images(facts, target))
     context = context_of_options(options, facts, target)
     facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, facts, context, options)
+    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
     more = "an upgrade would also do this" if options.renews else _HOW_TO_UPGRADE
     owned = len(facts.machines.owners)
     why = [f"Kubernetes stays at {target}; {more}"]
@@ -373,7 +378,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
         context_of_options(options, facts, target, rollback=True),
         config_maps_before=saved if isinstance(saved, Unknown) else saved.settings,
     )
-    facts, context, options = await _with_surge(world, facts, context, options)
+    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
     check_results = run_checks(facts, context, options.waived)
     plan = make_rollback_plan(facts, chosen, check_results, options)
     require_recordable(plan)

@@ -42,6 +42,7 @@ def overview(plan: Plan, today: date = date.min) -> dict[str, str]:
         "Maintenance": "; ".join(_maintenance(plan)),
         "API": _api(plan),
         "Applications": _applications(plan),
+        "Data": _data(plan),
         "Window": window_row(plan),
         **pool_rows(plan),
         "Drains": _drains(plan),
@@ -193,19 +194,42 @@ def _applications(plan: Plan) -> str:
     return "; ".join(parts) or "stay available, if the other nodes have capacity for their pods"
 
 
+def _data(plan: Plan) -> str:
+    if not (plan.steps_of(DrainNode) or plan.managed):
+        return "kept: no node is drained"
+    expected = plan.applications.data if plan.applications else None
+    parts = []
+    if expected and expected.blocked:
+        parts.append(f"would be lost, which blocks this plan: {some_of(expected.blocked, 10)}")
+    if expected and expected.accepted:
+        parts.append(f"will be lost: {some_of(expected.accepted, 10)}")
+    if others := [name for name in plan.may_lose if not expected or name not in expected.accepted]:
+        parts.append(f"may be lost: {some_of(others, 10)}")
+    if plan.consent.pods:
+        parts.append(f"deleted with their pods, which have no controller: {some_of(sorted(plan.consent.pods), 10)}")
+    if expected is None:
+        parts.append("unknown for others, but each drain checks for state first")
+    elif plan.applications and plan.applications.unread:
+        parts.append("unknown for claims: PersistentVolumes could not be listed")
+    if expected and expected.scratch:
+        parts.append(f"scratch space is deleted: {some_of(expected.scratch)}")
+    return "; ".join(parts) or "kept: no evicted pod has data on its node"
+
+
 def _drains(plan: Plan) -> str:
     drains = plan.steps_of(DrainNode)
     if not drains:
         return "none"
     drained = _nodes_with(plan, DrainNode)
-    deletes_data = any(drain.empty_dir == "delete" for drain in drains)
+    keeps_scratch = all(drain.empty_dir == "stop" for drain in drains)
     deletes_pods = any(drain.unmanaged_pods == "delete" for drain in drains)
+    except_named = ", except as accepted under Data" if plan.may_lose or plan.consent.pods else ""
     waits = all(drain.unfinished_work != "evict" for drain in drains)
     return (
         f"{several(len(drained), 'node')}, {drain_timeouts(plan)}; "
         f"{'they wait for unfinished work; ' if waits else ''}"
-        f"{'emptyDir data is deleted' if deletes_data else 'emptyDir volumes stop the run'}; "
-        f"pods without a controller {'are deleted' if deletes_pods else 'stop the run'}"
+        f"{'emptyDir volumes stop the run; ' if keeps_scratch else ''}"
+        f"pods without a controller {'are deleted' if deletes_pods else f'stop the run{except_named}'}"
     )
 
 

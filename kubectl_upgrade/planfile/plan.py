@@ -18,6 +18,7 @@ from kubectl_upgrade.model.inventory import (
     ReviewedConfiguration,
     nodes_of,
 )
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.types import (
@@ -35,6 +36,7 @@ from kubectl_upgrade.model.types import (
     Slug,
     Text,
     Uid,
+    WorkloadName,
 )
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
@@ -85,6 +87,8 @@ class Plan:
     availability: Availability | None = None
     surge: tuple[DeploymentName, ...] = ()
     """Deployments with one replica that stay available: a drain starts the new pod before the old one stops"""
+    may_lose: tuple[WorkloadName, ...] = ()
+    """the workloads, claims and namespaces whose local data and pods without a controller the run may destroy"""
     recovery_limit_seconds: Seconds = 1800
     """the longest that the health gate waits without progress, even if a workload's probes allow it more time"""
     hops: Annotated[tuple[Hop, ...], Size(0, 20)]
@@ -169,6 +173,18 @@ class Plan:
         return {waiver.check: frozenset(waiver.covers) for waiver in self.waivers if waiver.covers is not None}
 
     @property
+    def consent(self) -> Consent:
+        """What drains and rollouts may destroy."""
+        waivers = {waiver.check: waiver.covers for waiver in self.waivers}
+        deletes_all = any(drain.unmanaged_pods == "delete" for drain in self.steps_of(DrainNode))
+        return Consent(
+            names=frozenset(self.may_lose),
+            pods=frozenset(waivers.get("unmanaged-pods") or ()),
+            rollouts_delete_any_pod=deletes_all or waivers.get("unmanaged-pods", ()) is None,
+            rollouts_skip_unread="local-data" in waivers,
+        )
+
+    @property
     def renews_certificates(self) -> bool:
         """Does this plan renew certificates without an upgrade?"""
         reconfigures = self.steps_of(ReconfigureNode)
@@ -237,6 +253,19 @@ class Applications:
     """what could not be listed, so that more workloads may be affected"""
     idle_canaries: tuple[NodeName, ...] = ()
     """canaries that are likely to run no application during their soak"""
+    data: ExpectedLosses | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExpectedLosses:
+    """Who loses local data in the drains and rollouts. A namespace stands for pods that run to completion."""
+
+    accepted: tuple[Text, ...] = ()
+    """they lose state, which `mayLose` accepts"""
+    blocked: tuple[Text, ...] = ()
+    """they would lose state, so the plan is blocked"""
+    scratch: tuple[Text, ...] = ()
+    """they lose scratch space, which applying the plan accepts"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

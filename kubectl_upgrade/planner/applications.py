@@ -1,16 +1,20 @@
 """Records in a plan what its drains and soaks mean for applications, so that a review needs no cluster."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from kubectl_upgrade.checks.local_data import local_data_of
 from kubectl_upgrade.checks.outages import Outages, expected_outages
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.plan import Applications, Plan, Stage
+from kubectl_upgrade.planfile.plan import Applications, ExpectedLosses, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.workloads.local_data import Loss, names_of
+
+_MOST_WORKLOADS = 1000
 
 
 def outages_of(plan: Plan, facts: Facts) -> Outages:
@@ -22,9 +26,28 @@ def outages_of(plan: Plan, facts: Facts) -> Outages:
 
 def _drained(plan: Plan, facts: Facts) -> set[str]:
     drained = {node.name for _, stage, nodes in stages_of(plan) if stage.steps_of(DrainNode) for node in nodes}
-    if plan.purpose == "upgrade" and plan.hops:
-        drained |= facts.machines.replaced(plan.cluster.to)
-    return drained
+    return drained | _replaced(plan, facts)
+
+
+def _replaced(plan: Plan, facts: Facts) -> frozenset[str]:
+    return facts.machines.replaced(plan.cluster.to) if plan.purpose == "upgrade" and plan.hops else frozenset()
+
+
+def _expected_losses(plan: Plan, facts: Facts) -> ExpectedLosses:
+    consent, losses = plan.consent, local_data_of(facts, _replaced(plan, facts)).losses(_drained(plan, facts))
+    return ExpectedLosses(
+        accepted=_names(loss for loss in losses if loss.is_state and loss.is_accepted(consent)),
+        blocked=_names(loss for loss in losses if loss.blocks(consent)),
+        scratch=_names(loss for loss in losses if not loss.is_state),
+    )
+
+
+def _names(losses: Iterable[Loss]) -> tuple[str, ...]:
+    """Namespaces take the place of more workloads than anybody would read."""
+    names = names_of(losses)
+    if len(names) > _MOST_WORKLOADS:
+        names = sorted({name.partition("/")[0] for name in names})
+    return tuple(map(visible, names))
 
 
 def with_applications(plan: Plan, facts: Facts, outages: Outages) -> Plan:
@@ -39,6 +62,7 @@ def with_applications(plan: Plan, facts: Facts, outages: Outages) -> Plan:
         down=tuple(sorted(map(visible, outages.down))),
         restart=tuple(sorted(map(visible, outages.restarting))),
         unread="persistentvolumes" if isinstance(facts.volumes, Unknown) else None,
+        data=_expected_losses(plan, facts),
     )
     return replace(plan, applications=applications)
 

@@ -75,6 +75,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
         ),
         availability=PROBE if options.availability_probe and hops else None,
         surge=options.surged if any(hop.steps_of(DrainNode) for hop in hops) else (),
+        may_lose=options.may_lose,
         hops=hops,
     )
     outages = outages_of(plan, facts)
@@ -124,7 +125,6 @@ def order_of[OrderKind: BaseOrder](
         drain_seconds=options.drain_seconds,
         pool_options=options.pool_options,
         label_pools=options.label_pools,
-        unmanaged_pods="delete" if "unmanaged-pods" in options.waived else "stop",
         surge=bool(options.surged),
         undrained=undrained_nodes(options, facts),
         one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),

@@ -71,7 +71,6 @@ class BaseOrder:
     """node → preflight errors of kubeadm that steps ignore there because of a waiver"""
     max_unavailable: str
     drain_seconds: int | None
-    unmanaged_pods: Literal["delete", "stop"]
     """what a drain does with pods that have no controller"""
     pool_options: PoolOptions
     label_pools: tuple[LabelPool, ...] = ()
@@ -230,7 +229,6 @@ class BaseOrder:
             timeout_seconds=self.drain_seconds or DRAIN_SECONDS,
             max_timeout_seconds=None if self.drain_seconds else drain_cap_seconds(None, self.pool_options.window),
             on_timeout=on_timeout,
-            unmanaged_pods=self.unmanaged_pods,
             unfinished_work="wait",
             keep_majority=True,
             failed_surge="evict" if self.surge else "stop",

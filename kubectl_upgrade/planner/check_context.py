@@ -11,6 +11,7 @@ from dataclasses import replace
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.stored_data import storage_settings
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Plan
@@ -50,6 +51,7 @@ def context_of_options(options: Options, facts: Facts, target: Version, *, rollb
         drain_cap_seconds=min(caps.values(), default=DRAIN_CAP_SECONDS),
         longer_drain_caps=_above_shortest(caps),
         surge=frozenset(options.surged),
+        consent=Consent(frozenset(options.may_lose)),
         etcd_tags=choose_etcd_tags(facts, target) if moves_etcd else {},
         storage_settings=storage_settings(facts, target) if upgrades else {},
         uploads=facts.downloads is not None,
@@ -89,6 +91,7 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         longer_drain_caps=_above_shortest(_caps_of_plan(plan)),
         recovery_cap_seconds=plan.recovery_limit_seconds,
         surge=frozenset(plan.surge),
+        consent=Consent(frozenset(plan.may_lose)),
         etcd_tags=dict(_etcd_tags(plan)),
         storage_settings={node.name: node.storage_settings for node in plan.control_planes if node.storage_settings},
         cleans_up=not (plan.is_rollback or plan.is_maintenance or is_empty) and _cleans_up(plan),

@@ -78,7 +78,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
         stages_control_planes=bool(plan.steps_of(PrepareControlPlane)),
         downloads=plan.downloads,
     )
-    made = complete_plan(replace(plan, availability=PROBE, surge=(), hops=hops), inputs)
+    made = complete_plan(replace(plan, availability=PROBE, surge=(), may_lose=(), hops=hops), inputs)
     return DefaultPlan(made, tuple(_variants(plan)))
 
 
@@ -112,7 +112,6 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
         ignored={},
         max_unavailable=_DEFAULTS.max_unavailable,
         drain_seconds=_DEFAULTS.drain_seconds,
-        unmanaged_pods="stop",
         pool_options=PoolOptions(canary=_canaries(plan)),
         label_pools=_label_pools(plan),
         one_restart=_restarts_once(hop),

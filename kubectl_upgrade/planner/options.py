@@ -117,6 +117,8 @@ class Options:
     trial: bool = True
     """start the new components on a copy of each control plane's data first"""
     may_lose: tuple[str, ...] = ()
+    """workloads and namespaces whose local data the run may destroy"""
+    may_lose_kinds: tuple[str, ...] = ()
     """kinds of objects that a rollback may lose"""
     two_step: bool = False
     """let new control planes emulate the previous minor, until the operator completes the upgrade"""

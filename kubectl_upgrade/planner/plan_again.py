@@ -41,7 +41,10 @@ _RISKY_VALUES: dict[str, Callable[[Plan], Collection[object]]] = {
         f"{waiver.check}={waiver.reason}{end}" for waiver in plan.waivers for end in ("", f"@until={waiver.until}")
     },
     "--waive-until": lambda plan: {waiver.until for waiver in plan.waivers},
-    "--may-lose": lambda plan: {kind for step in plan.steps_of(TryControlPlane) for kind in step.may_lose},
+    "--may-lose": lambda plan: {
+        *plan.may_lose,
+        *(kind for step in plan.steps_of(TryControlPlane) for kind in step.may_lose),
+    },
     "--max-unavailable": lambda plan: {"1", *(stage.max_unavailable for _, stage, _ in stages_of(plan))},
     "--max-failures": lambda plan: {str(stage.max_failures) for _, stage, _ in stages_of(plan)},
     "--on-drain-timeout": lambda plan: {"stop", *(drain.on_timeout for drain in plan.steps_of(DrainNode))},
@@ -119,6 +122,8 @@ def _is_confirmed(plan: Plan, flag: str, value: str = "") -> bool:
         return False
     if flag in _RISKY_SWITCHES:
         return bool(_RISKY_SWITCHES[flag](plan))
+    if flag == "--may-lose":
+        return all(name in _RISKY_VALUES[flag](plan) for name in value.split(","))
     if flag in _RISKY_VALUES:
         return re.sub(r"^v(?=\d)", "", value) in _RISKY_VALUES[flag](plan)
     return flag != "-f" or _POLICY_NAME.fullmatch(value) is not None

@@ -67,7 +67,7 @@ def make_rollback_plan(
         etcd_before=etcd_before,
         etcd_between="" if directly else _etcd_between(etcd_before, newest, to),
         objects_on=with_objects(backups, [node.name for node in control_planes]),
-        may_lose=options.may_lose,
+        may_lose=options.may_lose_kinds,
         last=frozenset(holders(facts)),
     )
     moving = tuple(pool for pool in pools if max(kubelets_of(pool)) > to or pool.programs is not None)

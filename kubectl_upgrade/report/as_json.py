@@ -33,6 +33,9 @@ def json_of(report: RunReport) -> str:
     }
     del parts["plan"], parts["workloads"]
     parts["comparison"] = report.workloads.comparison if report.workloads else None
+    losses = parts.pop("losses")
+    parts["lostData"], parts["changedImages"] = losses["data"], losses["changed_images"]
+    parts["mayBeLostBeforeTakeover"] = losses["before_takeover"]
     parts["waivers"] = [encode(waiver) for waiver in report.plan.waivers]
     parts["leftBehind"] = _left_behind(report.plan)
     return json.dumps({**about, **parts}, indent=2, default=lambda at: at.isoformat())

@@ -25,6 +25,7 @@ from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.applications import UndrainedNodes, application_sections, undrained_nodes
+from kubectl_upgrade.report.lost_data import RunLosses, loss_sections, losses_of
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.report.times import NodeTimes, times_of
 from kubectl_upgrade.report.workloads import all_excuses, health_verdict, workload_sections
@@ -139,6 +140,7 @@ class RunReport:
     downtime: list[DownWorkload] | None = None
     """None if the run has not followed the workloads"""
     undrained: UndrainedNodes | None = None
+    losses: RunLosses = field(default_factory=RunLosses)
     excuses: list[Excuse] = field(default_factory=list)
     """the losses that did not stop the run, and whatever it has not compared or tested"""
     backups: list[str] = field(default_factory=list)
@@ -154,7 +156,8 @@ class RunReport:
     @property
     def workload_sections(self) -> dict[str, list[str]]:
         """All details about workloads, as lines under their headings."""
-        return application_sections(self.downtime, self.undrained) | workload_sections(self.workloads)
+        losses = loss_sections(self.losses)
+        return losses | application_sections(self.downtime, self.undrained) | workload_sections(self.workloads)
 
 
 def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
@@ -188,6 +191,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.differences = differences_of(plan, recorded_comparisons(entries), before_run=False)
     report.health = past.with_downtime(health_verdict(past.health)) if past.health else ""
     report.downtime = past.downtime.workloads if past.downtime.watched_until else None
+    report.losses = losses_of(plan, past)
     report.undrained = undrained_nodes(past)
     report.excuses = all_excuses(past.health, report.skipped)
     report.workloads = past.health

@@ -62,7 +62,7 @@ class Workloads:
             obj["metadata"]["annotations"] = dict(annotations)
         created = self._cluster.epoch + timedelta(seconds=self._cluster.now)
         obj["metadata"]["creationTimestamp"] = f"{created:%Y-%m-%dT%H:%M:%SZ}"
-        obj["spec"] |= _pod_fields(template)
+        _inherit(obj["spec"], template)
         self._cluster.store.add(PODS, obj)
         if not node:
             self._schedule(obj, at_once=at_once)
@@ -202,12 +202,16 @@ class Workloads:
             self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
 
     def _node_of_volume(self, pod: Json) -> str | None:
-        """Only local volumes are simulated, which have the name of their claim."""
-        for source in pod["spec"].get("volumes", ()):
-            claim = source.get("persistentVolumeClaim")
-            if claim and (volume := self._cluster.store.find(VOLUMES, claim["claimName"])):
-                (term,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
-                return str(term["matchExpressions"][0]["values"][0])
+        """Only an affinity for one hostname is simulated."""
+        sources = (source.get("persistentVolumeClaim") for source in pod["spec"].get("volumes", ()))
+        claims = {(pod["metadata"]["namespace"], source["claimName"]) for source in sources if source}
+        if not claims:
+            return None
+        for spec in (volume["spec"] for volume in self._cluster.store.within(VOLUMES)):
+            if "nodeAffinity" in spec and (spec["claimRef"]["namespace"], spec["claimRef"]["name"]) in claims:
+                (term,) = spec["nodeAffinity"]["required"]["nodeSelectorTerms"]
+                if term["matchExpressions"][0]["key"] == "kubernetes.io/hostname":
+                    return str(term["matchExpressions"][0]["values"][0])
         return None
 
     def _place(self, anywhere: bool) -> str:  # noqa: FBT001 - a pod either may go to a control plane or not
@@ -259,13 +263,15 @@ class Workloads:
         made = objects.workload(
             "ReplicaSet", name, metadata["namespace"], image, labels=labels, replicas=spec["replicas"]
         )
-        made["spec"]["template"]["spec"] |= _pod_fields(spec["template"])
+        _inherit(made["spec"]["template"]["spec"], spec["template"])
         if annotations := spec["template"]["metadata"].get("annotations"):
             made["spec"]["template"]["metadata"]["annotations"] = dict(annotations)
         return self._cluster.store.add(REPLICA_SETS, made)
 
 
-def _pod_fields(template: Json) -> Json:
-    """The fields of a template's spec that the simulation acts on, apart from the container."""
+def _inherit(spec: Json, template: Json) -> None:
+    """Copy the fields of a template's spec that the simulation acts on, apart from the image."""
     keys = ("restartPolicy", "nodeSelector", "hostNetwork", "volumes")
-    return {key: template["spec"][key] for key in keys if key in template["spec"]}
+    spec |= {key: template["spec"][key] for key in keys if key in template["spec"]}
+    if mounts := template["spec"]["containers"][0].get("volumeMounts"):
+        spec["containers"][0]["volumeMounts"] = mounts

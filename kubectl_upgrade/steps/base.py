@@ -1,12 +1,14 @@
 """The base class of steps, and the context that the engine passes to them."""
 
 import re
-from collections.abc import Callable, Collection
+from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal, Protocol, dataclass_transform, get_args
 
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.journal_event import JournalEvent
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site
@@ -101,6 +103,9 @@ class StepContext:
     replicas: LastReplicas
     surge: Collection[str] = ()
     """the Deployments that a drain may restart"""
+    consent: Consent = field(default_factory=Consent)
+    journal: Callable[[JournalEvent], Awaitable[None]]
+    """returns when the event is on disk"""
     follows_other_node: Callable[[], bool] = lambda: False
     """whether a node that the run has cordoned before this one is still out of service"""
     progress: Callable[[str], None]

@@ -2,12 +2,14 @@
 
 from dataclasses import dataclass, field
 
+from kubectl_upgrade.facts.machines.objects import spec_version
 from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import SHOWN, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api
+from kubectl_upgrade.steps.local_data import begin_rollout
 from kubectl_upgrade.steps.managed_rollout import RolloutWait, is_rolled_out
 
 
@@ -77,6 +79,9 @@ class UpgradeClusterTopology(Rollout):
 async def _roll_out(context: StepContext, upgrade: Rollout) -> None:
     entry = managed_object.entry_of(context)
     details = f", {entry.replicas} Machines, {entry.strategy}" if isinstance(entry, MachineDeployment) else ""
+    raw = await managed_object.read(context)
+    if raw is not None and spec_version(entry.api, raw) != upgrade.version:
+        await begin_rollout(context, entry.uid, upgrade.version)
     await managed_object.set_version(context, upgrade.version, details)
     await RolloutWait(context, upgrade.version, upgrade.timeout_seconds, upgrade.stall_seconds).until_done()
     await managed_object.forget(context)

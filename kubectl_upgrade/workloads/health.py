@@ -1,7 +1,7 @@
 """The health of a cluster's workloads at one moment, and the baseline that later states are compared with."""
 
 import re
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -60,11 +60,6 @@ class Workload(NamedTuple):
 ENDPOINT = Workload("control plane", "endpoint")
 # kubeadm updates their templates during the run, so the run answers for them on every node
 ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEMON_SET, "kube-system/kube-proxy")})
-
-
-def is_ignored(name: str, ignored: Container[str]) -> bool:
-    """Whether --ignore-workload names this workload or its namespace."""
-    return name in ignored or name.partition("/")[0] in ignored
 
 
 class Replica(NamedTuple):

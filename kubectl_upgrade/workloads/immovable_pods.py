@@ -1,14 +1,17 @@
 """Tells the drains of a run which pods cannot move, from lists of Nodes and PersistentVolumes that they all share."""
 
 import asyncio
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from math import inf
 
+from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volume_affinities
+from kubectl_upgrade.facts.placement import list_volumes, read_volumes
 from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import VolumeAffinities
+from kubectl_upgrade.model.placement import Volumes
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, Cluster
 
@@ -18,13 +21,13 @@ _FRESH_SECONDS = 60
 
 @dataclass(slots=True)
 class ImmovablePods:
-    """Lists nothing until it is asked, which only the last replica of a workload makes necessary."""
+    """Lists nothing until it is asked, which only a claim or the last replica of a workload makes necessary."""
 
     cluster: Cluster
     clock: Clock
     _nodes: tuple[NodeObject, ...] = ()
     _nodes_read_at: float = -inf
-    _volumes: Maybe[VolumeAffinities] = field(default_factory=dict)
+    _volumes: Maybe[Volumes] = field(default_factory=dict)
     _volumes_read_at: float = -inf
     _destinations: Destinations = field(default_factory=lambda: Destinations((), {}))
     _one_at_a_time: asyncio.Lock = field(default_factory=asyncio.Lock)
@@ -37,6 +40,24 @@ class ImmovablePods:
         """Whether `cannot_move` has answered without knowing the pod's volumes."""
         return bool(pod.claims) and isinstance(self._volumes, Unknown)
 
+    async def current_volumes(self, claims: Collection[str]) -> Maybe[Volumes]:
+        """Has the volumes of these claims as they are now, if it matters. Unknown only if RBAC forbids the list."""
+        if not claims:
+            return {}
+        async with self._one_at_a_time:
+            known = {} if isinstance(self._volumes, Unknown) else self._volumes
+            # the operator may have given a hostPath a node affinity since
+            if any(claim not in known or known[claim].is_unpinned_host_path for claim in claims):
+                try:
+                    self._volumes = await list_volumes(self.cluster)
+                except ApiError as error:
+                    if error.status != FORBIDDEN or error.starting:
+                        raise
+                    self._volumes = Unknown(error.message, needed=False)
+                self._volumes_read_at = self.clock.monotonic()
+                self._destinations = Destinations(self._nodes, self._volumes)
+            return self._volumes
+
     async def may_have_autoscaler(self) -> bool:
         """The cluster autoscaler and Karpenter find the machine of a Node by its providerID."""
         await self._refresh(())
@@ -48,7 +69,7 @@ class ImmovablePods:
             # the volume of a bound claim never changes
             has_new_claim = any(isinstance(self._volumes, Unknown) or claim not in self._volumes for claim in claims)
             if has_new_claim and now - self._volumes_read_at > _FRESH_SECONDS:
-                self._volumes, self._volumes_read_at = await read_volume_affinities(self.cluster), now
+                self._volumes, self._volumes_read_at = await read_volumes(self.cluster), now
                 self._destinations = Destinations(self._nodes, self._volumes)
             if now - self._nodes_read_at > _FRESH_SECONDS:
                 self._nodes, self._nodes_read_at = await read_nodes(self.cluster), now

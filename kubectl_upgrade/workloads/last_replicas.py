@@ -13,10 +13,11 @@ from typing import Literal, NamedTuple
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import Scope
-from kubectl_upgrade.workloads.health import DEPLOYMENT, Baseline, Health, Replica, Workload, is_ignored
+from kubectl_upgrade.workloads.health import DEPLOYMENT, Baseline, Health, Replica, Workload
 from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.immovable_pods import ImmovablePods
 from kubectl_upgrade.workloads.read_health import HealthReader
@@ -160,7 +161,7 @@ class LastReplicas:
 
     def is_ignored(self, name: str) -> bool:
         """Whether the operator accepts downtime of this workload (--ignore-workload)."""
-        return self.baseline is not None and is_ignored(name, self.baseline.ignored)
+        return self.baseline is not None and is_named(name, self.baseline.ignored)
 
     async def _claim(self, node: str, pods: Sequence[Json], overdue: Collection[str]) -> dict[str, Hold]:
         drain, now, held = self._drains[node], self.health.world.clock.monotonic(), {}

@@ -8,6 +8,7 @@ import pytest
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.local_volumes import LocalVolume
 from kubectl_upgrade.model.nodes import MovingPod, Pdb, nodes_to_drain
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -21,7 +22,7 @@ DRAIN_CHECKS = ("disruption-budgets", "unmanaged-pods", "empty-dir")
 
 
 def pod(name: str, node: str, **changes: Any) -> MovingPod:
-    standard: dict[str, Any] = {"namespace": "shop", "managed": True, "empty_dir": False}
+    standard: dict[str, Any] = {"namespace": "shop", "managed": True}
     return MovingPod(name=name, node=node, **(standard | changes))
 
 
@@ -158,7 +159,9 @@ def test_evictions_are_predicted_as_the_eviction_api_decides(changes: dict[str, 
 
 def with_stubborn_pod(facts: Facts) -> Facts:
     """Every drain check finds something on w1 if w1 is drained."""
-    alone = pod("a", "w1", budgets=("web",), managed=False, empty_dir=True)
+    alone = pod(
+        "a", "w1", budgets=("web",), managed=False, local_volumes=(LocalVolume("emptyDir", "tmp", holds_state=False),)
+    )
     return with_pods(facts, alone, budgets=(budget("maxUnavailable: 0", allowed=0),))
 
 
@@ -189,19 +192,14 @@ def test_a_plan_that_deletes_unmanaged_pods_is_not_blocked_by_them() -> None:
     (finding,) = findings_of(facts, "unmanaged-pods", keeps_unmanaged=False)
     assert finding.level is Level.WARN
     assert "shop/a, and the plan deletes them" in finding.message
-    for options, does in (Options(), "stop"), (Options(waivers=waivers("unmanaged-pods")), "delete"):
-        plan = make_plan(facts, TARGET, run_checks(facts, CheckContext(TARGET), options.waived), options)
-        drains = [drain for stage in plan.hops[0].stages for drain in stage.steps_of(DrainNode)]
-        assert [drain.unmanaged_pods for drain in drains] == [does, does]
 
 
-def test_lost_volumes_are_counted_without_pod_names() -> None:
-    pods = [pod(name, "w1", empty_dir=True) for name in "ab"]
-    pods += [pod("c", "w2", empty_dir=True, namespace="log"), pod("d", "w1"), pod("e", "elsewhere", empty_dir=True)]
-    (finding,) = findings_of(with_pods(sample_facts(), *pods), "empty-dir")
-    assert finding.level is Level.INFO
-    assert finding.message.startswith("drains delete the emptyDir volumes of 3 pods")
-    assert finding.message.endswith("1 in log, 2 in shop")
+def test_a_waiver_lists_the_pods_that_it_covers() -> None:
+    facts = with_pods(sample_facts(), pod("a", "w1", managed=False))
+    options = Options(waivers=waivers("unmanaged-pods"))
+    plan = make_plan(facts, TARGET, run_checks(facts, CheckContext(TARGET), options.waived), options)
+    assert plan.waivers[0].covers == ("shop/a",)
+    assert {drain.unmanaged_pods for drain in plan.steps_of(DrainNode)} == {"stop"}
 
 
 def test_unknown_pods_are_reported_once() -> None:

@@ -15,9 +15,7 @@ from tests.support.sample_facts import sample_facts
 
 def pod(name, node="w1", kind="StatefulSet", **more):
     owner = name.rpartition("-")[0] if kind else ""
-    return MovingPod(
-        namespace="shop", name=name, node=node, managed=bool(kind), kind=kind, owner=owner, empty_dir=False, **more
-    )
+    return MovingPod(namespace="shop", name=name, node=node, managed=bool(kind), kind=kind, owner=owner, **more)
 
 
 def facts_with(*pods, **controllers):

@@ -324,7 +324,9 @@ async def test_one_saved_copy_of_kubeadms_objects_is_enough(lacking):
 
 async def test_trials_know_what_may_be_lost():
     operator, _, _ = await upgraded(1, 1)
-    await operator.apply(await rollback_plan(operator, options=replace(OPTIONS, may_lose=("widgets.example.org",))))
+    await operator.apply(
+        await rollback_plan(operator, options=replace(OPTIONS, may_lose_kinds=("widgets.example.org",)))
+    )
     tried = [record.args for record in operator.model.trace if record.action == "try-control-plane"]
     assert [args[2:] for args in tried if args[0] == FROM] == [("may-lose=widgets.example.org",)] * 2
 

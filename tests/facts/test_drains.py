@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.facts.pods import keeps_empty_dir, moving_pod, must_move, pdb_matcher, read_moving_pods, selector
+from kubectl_upgrade.facts.pods import moving_pod, must_move, pdb_matcher, read_moving_pods, selector
+from kubectl_upgrade.model.local_volumes import LocalVolume
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
@@ -57,13 +58,13 @@ def test_a_pod_is_parsed() -> None:
         managed=True,
         kind="ReplicaSet",
         owner="web-1",
-        empty_dir=True,
+        local_volumes=(LocalVolume("emptyDir", "cache", holds_state=False),),
         budgets=("web",),
     )
     assert moving_pod(raw, matchers) == expected
     alone = moving_pod(pod(phase="Pending"), matchers)
     assert (alone.managed, alone.pending, alone.ready, alone.budgets) == (False, True, False, ())
-    assert not keeps_empty_dir({"spec": {"volumes": None}})
+    assert not alone.local_volumes
 
 
 def budget(name: str, chosen: Any, **spec: Any) -> Json:

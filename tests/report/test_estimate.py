@@ -50,7 +50,7 @@ async def test_it_is_within_a_factor_of_two_of_measured_upgrades(control_planes,
 def test_the_pace_has_the_longest_grace_period_and_the_fastest_response():
     facts = sample_facts()
     pods = tuple(
-        MovingPod(namespace="shop", name=f"web-{grace}", node=node, managed=True, empty_dir=False, grace_seconds=grace)
+        MovingPod(namespace="shop", name=f"web-{grace}", node=node, managed=True, grace_seconds=grace)
         for node, grace in (("w1", 600), ("w1", 30), ("w2", 10))
     )
     asked = {"cp1": (100, 130), "cp2": (100, 112), "cp3": (100, 114), "w1": (100, 101), "w2": (100, 101)}

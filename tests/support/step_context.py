@@ -22,10 +22,15 @@ def step_context(plan, target, world, notify=lambda _: None):
         act=_no_action,
         until=partial(until, world.clock),
         replicas=LastReplicas(HealthReader(world=world, short_run_id="01234567", control_planes=(), notify=notify)),
+        journal=_no_journal,
         progress=notify,
         notify=notify,
         record=lambda _: None,
     )
+
+
+async def _no_journal(_):
+    pass
 
 
 async def _no_action():

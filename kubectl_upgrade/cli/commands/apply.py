@@ -17,7 +17,7 @@ from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.after_apply import Outcome, run_hook_on_exit
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, who, with_connection_flags
-from kubectl_upgrade.cli.flags.apply import ApplyFlags, workload_names
+from kubectl_upgrade.cli.flags.apply import ApplyFlags, ignored_workloads
 from kubectl_upgrade.cli.flags.digest import pinned_digest, require_digest
 from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan
 from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
@@ -139,7 +139,7 @@ def apply(
             campaign=Campaign.of(campaign_name, approve or ()),
             pause_after=pause_after,
             only=frozenset(only or ()),
-            ignored=workload_names(ignore_workload or ()),
+            ignored=ignored_workloads(ignore_workload or ()),
             backup_to=backup_to,
             progress=progress,
             verbose=verbose,

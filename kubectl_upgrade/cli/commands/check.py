@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
 from kubectl_upgrade.cli.flags.maintenance import OsUpdates
 from kubectl_upgrade.cli.flags.planning import (
     Force,
+    MayLose,
     ProbeWorkers,
     ProbeWorkersFlag,
     To,
@@ -56,6 +57,7 @@ def check(
     all_contexts: Annotated[
         bool, typer.Option("--all-contexts", help="Check every context of the kubeconfig, and print one row for each.")
     ] = False,
+    may_lose: MayLose = None,
     waive: Waive = None,
     waive_until: WaiveUntil = "",
     force: Force = False,
@@ -72,7 +74,13 @@ def check(
     if contexts and all_contexts:
         raise UsageError("--contexts and --all-contexts cannot be combined", fix="give only one of them")
     flags = PlanFlags(
-        version=version, to=to, waive=waive, waive_until=waive_until, force=force, probe_workers=probe_workers
+        version=version,
+        to=to,
+        may_lose=may_lose,
+        waive=waive,
+        waive_until=waive_until,
+        force=force,
+        probe_workers=probe_workers,
     )
     if not policy:
         flags = replace(flags, os_updates=OsUpdates.NONE)  # whatever the settings say, check only the upgrade

@@ -15,7 +15,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection, with_connectio
 from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks, warn_about_misnamed_hooks
-from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, waivers_of, with_drain_waiver
+from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, may_lose_names, waivers_of, with_drain_waiver
 from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.open_runs import check_open_run
 from kubectl_upgrade.cli.plan_file import load_plan, output_file
@@ -66,9 +66,9 @@ def rollback(
         list[str] | None,
         typer.Option(
             "--may-lose",
-            metavar="KIND",
-            help="Continue even if the old version loses objects of this kind, such as `widgets.example.org`. Can be "
-            "repeated.",
+            metavar="NAME|KIND",
+            help="Accept that this workload (NAMESPACE/NAME) or namespace loses its local data, or that the old "
+            "version loses objects of this kind, such as `widgets.example.org`; repeatable.",
         ),
     ] = None,
     surge: Surge = False,
@@ -85,6 +85,7 @@ def rollback(
             "planes",
             fix="remove the flag; to skip a worker that is down, use --exclude NODE",
         )
+    kinds, names = _kinds_and_names(may_lose)
     options = Options(
         selection=workers.selection(),
         waivers=waivers_of(with_drain_waiver(waive, no_drain=False), waive_until, force=force),
@@ -93,7 +94,8 @@ def rollback(
         surge=surge,
         pool_options=workers.pool_options(),
         trial=not no_trial,
-        may_lose=_kinds(may_lose) if may_lose else (),
+        may_lose=names,
+        may_lose_kinds=kinds,
         hooks={} if no_hooks else None,
     )
     output = output_file(output)
@@ -148,14 +150,18 @@ async def _planned(world: World, options: Options, short_run_id: str, output: Pa
     return await plan_rollback(world, options, short_run_id)
 
 
-def _kinds(may_lose: list[str]) -> tuple[str, ...]:
-    """Remove duplicates. Raises UsageError for a value that is not a kind as the trial prints it."""
+def _kinds_and_names(may_lose: list[str] | None) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """A kind has a dot, which no namespace has. Raises UsageError for a value that is neither."""
+    if not may_lose:
+        return (), ()
     from kubectl_upgrade.steps.binaries import KIND
 
-    for kind in may_lose:
+    values = may_lose_names(may_lose)
+    kinds = tuple(value for value in values if "." in value and "/" not in value)
+    for kind in kinds:
         if re.fullmatch(KIND.regex, kind) is None:
             raise UsageError(f"--may-lose {kind} is not valid", fix=f"pass {KIND.what}, as printed by the trial")
-    return tuple(dict.fromkeys(may_lose))
+    return kinds, tuple(value for value in values if value not in kinds)
 
 
 def _run_prefix(which: str) -> str:

@@ -1,11 +1,11 @@
 """The values of `apply`'s flags, and whether they fit a plan."""
 
-import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kubectl_upgrade.cli.flags.workload_names import workload_names
 from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import UsageError
@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.run import Limits
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world.backup_directory import BackupDirectory
-
-_WORKLOAD = re.compile(r"[A-Za-z0-9][\w.:-]{0,252}(/[A-Za-z0-9][\w.:-]{0,252})?", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,14 +85,7 @@ class ApplyFlags:
         return Limits(pause_after=pause_after, only=only)
 
 
-def workload_names(typed: Iterable[str]) -> frozenset[str]:
-    """Names from --ignore-workload, also separated by commas. Raises UsageError for what cannot be a name."""
-    names = frozenset(name.strip() for words in typed for name in words.split(","))
-    wrong = sorted(name for name in names if not _WORKLOAD.fullmatch(name))
-    if wrong:
-        raise UsageError(
-            f"--ignore-workload: {wrong[0]!r} is not the name of a workload",
-            fix="give NAMESPACE/NAME without the kind, such as shop/web, or the name of a namespace, Node, APIService, "
-            "driver, resource, condition, taint or label",
-        )
-    return names
+def ignored_workloads(typed: Iterable[str]) -> frozenset[str]:
+    """The values of --ignore-workload. Raises UsageError for what cannot be a name."""
+    fix = "give NAMESPACE/NAME without the kind, such as shop/web, or the name of a namespace, Node, APIService, "
+    return workload_names("--ignore-workload", typed, f"{fix}driver, resource, condition, taint or label")

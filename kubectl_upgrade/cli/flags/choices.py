@@ -18,12 +18,14 @@ from kubectl_upgrade.cli.flags.maintenance import (
 )
 from kubectl_upgrade.cli.flags.planning import (
     Force,
+    MayLose,
     ProbeWorkers,
     ProbeWorkersFlag,
     To,
     ToVersion,
     Waive,
     WaiveUntil,
+    may_lose_names,
     requested_version,
     waivers_of,
     with_drain_waiver,
@@ -72,6 +74,7 @@ class PlanFlags(WorkerFlags):
             rich_help_panel=topics.VERSION,
         ),
     ] = None
+    may_lose: MayLose = None
     waive: Waive = None
     waive_until: WaiveUntil = ""
     force: Force = False
@@ -175,6 +178,7 @@ class PlanFlags(WorkerFlags):
             drain=not self.no_drain,
             drain_seconds=self.drain_timeout,
             surge=self.surge,
+            may_lose=may_lose_names(self.may_lose),
             pool_options=self.pool_options(),
             selection=self.selection(),
             label_pools=pools,

@@ -9,6 +9,7 @@ import typer
 
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.completion import targets, waivable_checks
+from kubectl_upgrade.cli.flags.workload_names import workload_names
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.text import visible
@@ -88,6 +89,16 @@ WaiveUntil = Annotated[
         hidden=True,
     ),
 ]
+MayLose = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--may-lose",
+        metavar="NAME",
+        help="Accept that this workload (NAMESPACE/NAME) or namespace loses its local data, and pods without a "
+        "controller; repeatable.",
+        rich_help_panel=topics.WAIVERS,
+    ),
+]
 Force = Annotated[
     bool,
     typer.Option(
@@ -129,6 +140,12 @@ def waivers_of(words: list[str] | None, until: str, *, force: bool, only: str = 
     from kubectl_upgrade.planfile.plan import Waiver
 
     return tuple(Waiver(check=name, reason=reason, until=days[name]) for name, reason in reasons.items())
+
+
+def may_lose_names(typed: list[str] | None) -> tuple[str, ...]:
+    """The values of --may-lose. Raises UsageError for what cannot be a name."""
+    fix = "give NAMESPACE/NAME without the kind, such as shop/web, or the name of a namespace"
+    return tuple(sorted(workload_names("--may-lose", typed or (), fix)))
 
 
 def with_drain_waiver(words: list[str] | None, *, no_drain: bool) -> list[str]:

@@ -8,7 +8,18 @@ from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from kubectl_upgrade.model.names import POLICY_KIND
-from kubectl_upgrade.model.types import CONTAINERD_MINOR, Date, OneOf, Pattern, Range, Share, Size, Slug, Text
+from kubectl_upgrade.model.types import (
+    CONTAINERD_MINOR,
+    Date,
+    OneOf,
+    Pattern,
+    Range,
+    Share,
+    Size,
+    Slug,
+    Text,
+    WorkloadName,
+)
 from kubectl_upgrade.planfile.plan import API_VERSION
 
 _NUMBER = "(0|[1-9][0-9]{0,3})"
@@ -127,5 +138,7 @@ class Policy(Limits):
     """measure the availability of the API during the upgrade"""
     probe_workers: Literal["auto", "all", "sample", "none"] | None = None
     """the workers to check over ssh"""
+    may_lose: tuple[WorkloadName, ...] | None = None
+    """workloads and namespaces whose local data, and pods without a controller, may be lost; --may-lose adds to them"""
     waivers: tuple[PolicyWaiver, ...] = ()
     """--waive adds to them, or replaces the one for the same check"""

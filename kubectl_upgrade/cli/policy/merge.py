@@ -78,10 +78,11 @@ class Merge:
         return {name: value for name, value in flag_values(section).items() if name not in self._overridden}
 
     def _inherited(self) -> PlanFlags:
-        """Excluding one more worker must not upgrade those that the file excludes."""
+        """Excluding one more worker must not upgrade those that the file excludes. Accepted losses add up too."""
         policy = self.source.policy
         values = self._own(policy)
         values["exclude"] = [*(policy.exclude or ()), *(self.given.exclude or ())]
+        values["may_lose"] = [*(policy.may_lose or ()), *(self.given.may_lose or ())]
         return replace(self.given, **values)
 
     def _of_pool(self, pool: PolicyPool) -> PlanFlags:

@@ -77,6 +77,7 @@ def print_result(plan: Plan, history: History, *, rehearsal: bool = False) -> No
 def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> Iterator[str]:
     """The end of a summary: skipped trials, workloads, and the outcome. The last line refers to the first two."""
     from kubectl_upgrade.report.applications import undrained_nodes, undrained_section
+    from kubectl_upgrade.report.lost_data import loss_sections, losses_of
     from kubectl_upgrade.report.skipped_trials import in_rehearsal, skipped_trials
     from kubectl_upgrade.report.workloads import first_lines, health_verdict, not_worse_line, workload_sections
 
@@ -84,8 +85,8 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
     if rehearsal:
         skipped = in_rehearsal(skipped)
     yield from (f"warning: {trial}" for trial in skipped)
-    undrained = undrained_section(undrained_nodes(history))
-    sections = {heading: first_lines(lines, _LISTED_WORKLOADS) for heading, lines in undrained.items()}
+    of_pods = loss_sections(losses_of(plan, history)) | undrained_section(undrained_nodes(history))
+    sections = {heading: first_lines(lines, _LISTED_WORKLOADS) for heading, lines in of_pods.items()}
     for heading, lines in (sections | workload_sections(history.health, _LISTED_WORKLOADS)).items():
         yield f"{heading}:"
         yield from (f"  {line}" for line in lines)

@@ -22,6 +22,7 @@ from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -30,7 +31,7 @@ from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.workloads.coincidences import after_one_disruption
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, evicted_pods, scaled_down
-from kubectl_upgrade.workloads.health import DAEMON_SET, NODE, STATEFUL_SET, Baseline, Health, Workload, is_ignored
+from kubectl_upgrade.workloads.health import DAEMON_SET, NODE, STATEFUL_SET, Baseline, Health, Workload
 from kubectl_upgrade.workloads.regressions import Regression, is_widespread, regressions, with_unrelated
 
 # on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until it is clean
@@ -95,7 +96,7 @@ async def ensure_baseline(run: Run) -> Baseline:
     for workload, entry in baseline.entries.items():
         run.health.static_pods.expect(workload, entry.nodes)
     for name in sorted(run.ignored_workloads):
-        if not any(is_ignored(workload.name, {name}) for workload in baseline.entries):
+        if not any(is_named(workload.name, {name}) for workload in baseline.entries):
             run.note(
                 f"--ignore-workload {name}: the health baseline has no workload of this name, "
                 "so it only applies if the run finds one on a node"

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
 from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
+from kubectl_upgrade.engine.gates.changed_images import record_changed_images
 from kubectl_upgrade.engine.gates.kubelet_access import ignored_kubelet_access
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
@@ -38,6 +39,7 @@ async def record_comparison(
             break
         run.notify_once("waiting for new pods to become Ready before the last comparison")
         await clock.sleep(_PAUSE_SECONDS)
+    await record_changed_images(run)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
     # the operator has accepted these, so they come last
     accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))

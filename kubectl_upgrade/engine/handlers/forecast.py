@@ -17,13 +17,13 @@ from kubectl_upgrade.forecast.need import cannot_block
 from kubectl_upgrade.forecast.result import Forecast, Kind
 from kubectl_upgrade.forecast.webhooks import with_webhook_deadlocks
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
-from kubectl_upgrade.workloads.health import is_ignored
 from kubectl_upgrade.world import Fence, Machine, World
 
 _BLOCKING: tuple[Kind, ...] = ("deadlock", "outage")
@@ -41,7 +41,7 @@ def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str
     ]
     return Drains(
         stages=stages,
-        surge=frozenset(name for name in plan.surge if not is_ignored(name, ignored)),
+        surge=frozenset(name for name in plan.surge if not is_named(name, ignored)),
         ignored=ignored,
         limit_seconds=step.limit_seconds,
         uploads=bool(plan.downloads),

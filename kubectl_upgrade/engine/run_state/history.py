@@ -12,6 +12,7 @@ from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry
+from kubectl_upgrade.model.lost_data import Losses
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -76,6 +77,7 @@ class JournalState:
     health: journal_event.Health | None = None
     """the result of the last comparison with it"""
     downtime: Downtime = field(default_factory=Downtime)
+    losses: Losses = field(default_factory=Losses)
     undrained: dict[str, journal_event.Undrained] = field(default_factory=dict)
     """target → the pods that stay on it, until they have been compared"""
     changed_pods: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -120,6 +122,7 @@ class JournalState:
         self._last_at = at
         self.availability.take(event, at)
         self.downtime.take(event, at)
+        self.losses.take(event, at)
         self._take_of_step(event, at)
         self._take_of_target(event)
         self._take_of_clients(event, at)
@@ -259,8 +262,8 @@ class JournalState:
             self.slowest[stage] = max(self.slowest.get(stage, 0.0), seconds)
 
     def with_downtime(self, verdict: str = "") -> str:
-        """The verdict about the workloads, followed by the sentence about those that were down."""
-        return f"{verdict} {self.downtime.sentence(shared=self.shared)}".strip()
+        """The verdict about the workloads, followed by the sentences about those that were down or lost data."""
+        return " ".join(filter(None, (verdict, self.downtime.sentence(shared=self.shared), self.losses.sentence())))
 
     def nodes_visited(self) -> frozenset[str]:
         """Names of all targets that the run has started, even if only in a non-disruptive stage."""

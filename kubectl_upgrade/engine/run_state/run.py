@@ -17,6 +17,7 @@ from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_a
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
@@ -139,6 +140,7 @@ class Run:
     """the plan's nodes by name"""
     health: HealthReader = field(init=False)
     control_plane_watch: ControlPlaneWatch = field(init=False)
+    consent: Consent = field(init=False)
     replicas: LastReplicas = field(init=False)
     node_list: SharedNodeList = field(init=False)
     pool_of: Mapping[str, str] = field(init=False)
@@ -157,6 +159,7 @@ class Run:
             machines=self.machines,
         )
         self.control_plane_watch = ControlPlaneWatch(self.world, self.history, control_planes, self.note)
+        self.consent = self.plan.consent
         self.replicas = LastReplicas(self.health)
         self.node_list = SharedNodeList(self.world)
         self.pool_of = {node.uid: pool.name for pool in self.plan.pools for node in pool.nodes}
@@ -239,6 +242,8 @@ def step_context(
         until=wait,
         replicas=run.replicas,
         surge=plan.surge,
+        consent=run.consent,
+        journal=run.history.record,
         follows_other_node=lambda: target.name in run.out_of_service[1:],
         progress=lambda line: run.watch(StepSays(step_id, line)),
         notify=lambda line: run.note(f"{target.name}: {line}"),

@@ -13,6 +13,7 @@ Kind = Literal[
     "max-unavailable",
     "max-failures",
     "short-timeout",
+    "data-lost",
     "objects-lost",
     "settings-lost",
     "empty-soak",

@@ -27,8 +27,12 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
         yield PlanWarning("no-backup", text)
     if behind := left_behind(plan):
         yield PlanWarning("nodes-left-behind", f"Some nodes do not reach {plan.cluster.to}", some_of(behind, 10))
-    if any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode)):
-        yield PlanWarning("unmanaged-pods", "Drains delete pods that have no controller, and nothing recreates them")
+    deletes_all = any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode))
+    if deletes_all or plan.consent.pods:
+        text = "Drains delete pods that have no controller, and nothing recreates them"
+        yield PlanWarning("unmanaged-pods", text, "" if deletes_all else some_of(sorted(plan.consent.pods), 10))
+    for name in plan.may_lose:
+        yield PlanWarning("data-lost", f"The run may destroy the local data of {name}", subject=name)
     if undrained := upgraded_undrained(plan):
         text = "Kubelets change their minor version on nodes that are not drained, which Kubernetes does not support"
         yield PlanWarning("waiver", text, some_of(undrained, 10), DRAIN)
@@ -45,7 +49,7 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
 
 
 def waivers(plan: Plan, today: date) -> Iterator[PlanWarning]:
-    """A waiver also accepts the blockers that appear after the review, until it expires."""
+    """A waiver also accepts the blockers that appear after the review, until it expires, unless it has `covers`."""
     for waiver in plan.waivers:
         if waiver.check != DRAIN and not waiver.is_expired(today):
             text = f"The check {waiver.check} is waived, so its blockers do not stop the run"

@@ -13,12 +13,12 @@ from kubectl_upgrade.facts.pods import (
     PdbMatcher,
     by_namespace,
     controller,
-    keeps_empty_dir,
     moving_pod,
     must_move,
     pod_name,
 )
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
+from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import some_of
@@ -31,6 +31,7 @@ from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
 from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
 from kubectl_upgrade.steps.effects import NODE, Effects, Site, api
+from kubectl_upgrade.steps.local_data import UnacceptedLossError, check_drain
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.workloads.holds import may_need_majority
 from kubectl_upgrade.world import Json
@@ -60,6 +61,9 @@ class DrainNode(Step):
     one is Ready, unless no other node can take the workload. The only pod of a Deployment in the plan's `surge` is
     not evicted: a rolling restart replaces it.
 
+    If a pod would lose state in an emptyDir or a hostPath, and `mayLose` does not name it, nothing is evicted: the run
+    skips a worker, and stops at a control plane node.
+
     A drain has up to three phases, and each may take `timeoutSeconds`. First, with `unfinishedWork`, it waits for pods
     whose work an eviction would lose. Then it evicts most pods. Last, it evicts the pods that cannot run on another
     node and whose workload is down without them.
@@ -79,9 +83,9 @@ class DrainNode(Step):
     nodes
     """
     empty_dir: Literal["delete", "stop"] = field(default="delete", metadata=SHOWN)
-    """what to do with pods that have emptyDir volumes, whose data an eviction deletes"""
+    """what to do with pods that have emptyDir volumes for scratch space, which an eviction deletes"""
     unmanaged_pods: Literal["delete", "stop"] = field(default="stop", metadata=SHOWN)
-    """what to do with pods that no controller would recreate on another node"""
+    """what to do with pods that no controller would recreate, unless `mayLose` or a waiver names them"""
     unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "evict"
     """what to do with pods whose work an eviction would lose. These are pods without a controller that run to
     completion, pods of Jobs with no retry left, busy GitHub runners, and pods that can finish and have an autoscaler's
@@ -110,21 +114,24 @@ class DrainNode(Step):
         return WaitLimit(self.timeout_seconds, self.cap_seconds)
 
     async def run(self, context: StepContext) -> None:
-        evictions = Evictions(context, self._require_evictable, falls_back=self.failed_surge == "evict")
+        evictions = Evictions(
+            context, partial(self._require_evictable, context.consent), falls_back=self.failed_surge == "evict"
+        )
         try:
             pdbs = await self._check_pods(context)
             is_resumed = _is_cordoned_by_run(await read_node(context), context)
             await cordon(context)
             if self.unfinished_work != "evict":
-                await UnfinishedWork(context, pdbs, evictions.remaining, self._may_lose).wait(self.limit())
+                may_lose = partial(self._may_lose, context.consent)
+                await UnfinishedWork(context, pdbs, evictions.remaining, may_lose).wait(self.limit())
             await evictions.begin(resumed=is_resumed, needs_majority=partial(self._needs_majority, pdbs))
             await evictions.finish(self.limit())
         except EvictionRefusedError as error:
-            message = await _give_up(context, error.message)
+            message = await _give_up(context, evictions, error.message)
             raise StepError(message, f"{error.fix}, then run apply again") from error
         except StepError as error:
-            message = await _give_up(context, error.message)
-            if isinstance(error, UnfinishedWorkError) and isinstance(context.node, Worker):
+            message = await _give_up(context, evictions, error.message)
+            if isinstance(error, UnfinishedWorkError | UnacceptedLossError) and isinstance(context.node, Worker):
                 # The fix is part of the message, because the list of skipped nodes shows only messages.
                 raise NodeSkippedError(f"{message}; {error.fix}", fix=error.fix) from error
             if self.on_timeout == "skip-node":
@@ -133,12 +140,13 @@ class DrainNode(Step):
 
     async def _check_pods(self, context: StepContext) -> Mapping[str, Sequence[PdbMatcher]]:
         """Print what will delay the drain, and return the PodDisruptionBudgets by namespace. Raises
-        EvictionRefusedError, before anything is evicted, if the plan forbids an eviction.
+        EvictionRefusedError or UnacceptedLossError, before the cordon, if the plan forbids an eviction.
         """
         on_node = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={context.node.name}")
         pods = [pod for pod in on_node if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
         # A pod that may finish first is not checked yet. If it is still there later, each round of evictions checks it.
-        self._require_evictable([pod for pod in pods if not self._may_finish_first(pod)])
+        self._require_evictable(context.consent, [pod for pod in pods if not self._may_finish_first(pod)])
+        await check_drain(context, pods)
         evicted = [pod for pod in pods if not surged_deployment(context, pod)]
         matchers = await context.replicas.health.pdbs.fresh()
         for line in expected_delays(evicted, matchers, self.cap_seconds):
@@ -149,29 +157,31 @@ class DrainNode(Step):
         """Whether the drain waits for this pod to complete, so that it may never have to be evicted."""
         return self.unfinished_work != "evict" and moving_pod(pod, ()).finishes
 
-    def _may_lose(self, pod: MovingPod) -> bool:
+    def _may_lose(self, consent: Consent, pod: MovingPod) -> bool:
         """Whether the plan allows evicting this pod if it has not finished its work in time."""
-        return self.unfinished_work == "wait-then-evict" or (not pod.managed and self.unmanaged_pods == "delete")
+        return self.unfinished_work == "wait-then-evict" or (not pod.managed and self._may_delete(consent, str(pod)))
+
+    def _may_delete(self, consent: Consent, name: str) -> bool:
+        """For a pod without a controller."""
+        return self.unmanaged_pods == "delete" or consent.covers_unmanaged(name)
 
     def _needs_majority(self, pdbs: Mapping[str, Sequence[PdbMatcher]], pod: Json) -> bool:
         """Whether the drain must keep a majority of this pod's workload Ready."""
         pdbs_of_namespace = pdbs.get(pod["metadata"]["namespace"], ())
         return self.keep_majority and may_need_majority(moving_pod(pod, pdbs_of_namespace))
 
-    def _require_evictable(self, pods: Sequence[Json]) -> None:
+    def _require_evictable(self, consent: Consent, pods: Sequence[Json]) -> None:
         """Raise EvictionRefusedError if the plan forbids evicting any of these pods."""
-        if self.unmanaged_pods == "stop":
-            without_controller = [pod for pod in pods if controller(pod) is None]
-            # For a pod that could have finished, `_may_lose` has already decided whether it may be evicted.
-            names = [pod_name(pod) for pod in without_controller if not self._may_finish_first(pod)]
-            if names:
-                raise EvictionRefusedError(
-                    f"no controller would recreate {some_of(names)}",
-                    fix="move them or give them a controller; to lose them, delete them, or abort and make a new plan "
-                    "with `unmanagedPods: delete`",
-                )
+        # For a pod that could have finished, `_may_lose` has already decided whether it may be evicted.
+        unmanaged = [pod_name(pod) for pod in pods if controller(pod) is None and not self._may_finish_first(pod)]
+        if names := [name for name in unmanaged if not self._may_delete(consent, name)]:
+            raise EvictionRefusedError(
+                f"no controller would recreate {some_of(names)}",
+                fix="move them or give them a controller; to lose them, delete them, or abort and make a new plan "
+                f"with `--may-lose {names[0]}`",
+            )
         if self.empty_dir == "stop":
-            names = [pod_name(pod) for pod in pods if keeps_empty_dir(pod)]
+            names = [pod_name(pod) for pod in pods if _has_empty_dir(pod)]
             if names:
                 raise EvictionRefusedError(
                     f"{some_of(names)} would lose the data in emptyDir volumes",
@@ -215,15 +225,20 @@ async def uncordon(context: StepContext) -> bool:
     return await change_node(context, uncordon_patch)
 
 
+def _has_empty_dir(pod: Json) -> bool:
+    return any(volume.kind == "emptyDir" for volume in moving_pod(pod, ()).local_volumes)
+
+
 def _is_cordoned_by_run(node: Json, context: StepContext) -> bool:
     annotations = node["metadata"].get("annotations", {})
     return bool(annotations.get(CORDON_ANNOTATION) == context.short_run_id)
 
 
-async def _give_up(context: StepContext, cause: str) -> str:
+async def _give_up(context: StepContext, evictions: Evictions, cause: str) -> str:
     """End a failed drain: cancel its rolling restarts and lift its cordon. Returns the message for its error."""
     context.replicas.give_up(context.node.name)
     await cancel_restarts(context)
+    await evictions.record_stayed()
     was_uncordoned = await uncordon(context)
     cordon_state = "the node was uncordoned" if was_uncordoned else "this run did not cordon it"
     return f"drain of {context.node.name}: {cause}; {cordon_state}; its kubelet is still running"

@@ -14,6 +14,7 @@ from functools import partial
 
 from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.facts.pods import must_move, pod_name
+from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.text import some_of
@@ -24,6 +25,7 @@ from kubectl_upgrade.steps.draining.evicted_last import EvictedLast
 from kubectl_upgrade.steps.draining.refusals import Refusals
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
 from kubectl_upgrade.steps.draining.waiting import wait_for
+from kubectl_upgrade.steps.local_data import begin_drain
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import identity
@@ -77,6 +79,7 @@ class Evictions:
     """uids of the pods whose hold has ended with the first timeout"""
     _awaited_pods: Sequence[Json] = ()
     """the pods that the drain is waiting for"""
+    _has_recorded_losses: bool = False
     _start_seconds: dict[Workload, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -102,11 +105,21 @@ class Evictions:
         return remaining
 
     async def begin(self, *, resumed: bool = False, needs_majority: Callable[[Json], bool] = lambda _: False) -> None:
-        """Claim the pods that their workloads can spare now, so that a parallel drain does not count on them."""
+        """Claim the pods that their workloads can spare now, so that a parallel drain does not count on them.
+
+        Raises UnacceptedLossError if one of them would lose state.
+        """
         running = [pod for pod in await self.remaining() if not _is_terminating(pod)]
+        self._has_recorded_losses = await begin_drain(self.context, running)
         to_evict = [pod for pod in running if not surged_deployment(self.context, pod)]
         quorum_uids = {_uid(pod) for pod in to_evict if needs_majority(pod)}
         await self.context.replicas.begin(self.context.node.name, to_evict, resumed=resumed, members=quorum_uids)
+
+    async def record_stayed(self) -> None:
+        """After a failed drain, tell the journal which pods have kept their volumes."""
+        if self._has_recorded_losses:
+            uids = [_uid(pod) for pod in await self.remaining() if not _is_terminating(pod)]
+            await self.context.journal(journal_event.PodsStayed(self.context.node.name, uids=uids))
 
     async def finish(self, limit: WaitLimit) -> None:
         """Evict the pods, and wait until they are gone. Raises StepError on timeout.

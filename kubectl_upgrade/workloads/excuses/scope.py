@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from math import inf
 
 from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     API_SERVICE,
@@ -12,7 +13,6 @@ from kubectl_upgrade.workloads.health import (
     BaselineEntry,
     Replica,
     Workload,
-    is_ignored,
 )
 
 # A new control plane takes a while to show its effects: by default, a readiness probe fails three times in 30 s, and
@@ -72,7 +72,7 @@ class Scope:
         return not failed.crash_looping and failed.failed_at > self.now - SETTLE_SECONDS
 
     def ignores(self, workload: Workload) -> bool:
-        return is_ignored(workload.name, self.baseline.ignored)
+        return is_named(workload.name, self.baseline.ignored)
 
 
 def remembered_replicas(served: BaselineEntry, live: Iterable[Replica]) -> int:

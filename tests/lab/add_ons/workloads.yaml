@@ -169,7 +169,7 @@ spec:
         args: [sh, -c, "trap exit TERM; sleep 1d & wait"]
         ports: [{containerPort: 8443, hostPort: 8443}]
 ---
-# cache: one replica with an emptyDir
+# cache: one replica with an emptyDir that looks like state, but may be deleted
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: cache, namespace: default}
@@ -177,7 +177,9 @@ spec:
   replicas: 1
   selector: {matchLabels: {app: cache}}
   template:
-    metadata: {labels: {app: cache}}
+    metadata:
+      labels: {app: cache}
+      annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: data}
     spec:
       containers:
       - name: app
