@@ -26,6 +26,7 @@ _FAULTS = (
     "unexplained-stop",
     "spread",
     "lost-work",
+    "unnamed-data-loss",
     "needless-stop",
 )
 
@@ -65,6 +66,9 @@ def report(outcomes):
     for kind in sorted({one.harm for one in harmed}):
         stops = [one.exit_code == judge.FAILED for one in harmed if one.harm == kind]
         _print_share(f"busy-stopped-{kind.replace('_', '-')}", stops)
+    lost_state = sum(lost.is_state for one in outcomes for lost in one.lost)
+    print_figure("busy-lost-state", lost_state, "workloads", "")
+    print_figure("busy-missed-state", sum(len(one.missed_state) for one in outcomes), "workloads", "")
     counts = Counter(fault for one in outcomes for fault in one.faults)
     allowed = dict.fromkeys(_FAULTS, 0) | {"needless-stop": len(harmless) // 100}
     for fault, most in allowed.items():
@@ -82,7 +86,7 @@ def main(words):
     parser.add_argument("--add-ons", action="store_true", help="install the add-ons, and reboot every node")
     parser.add_argument("--pinned", action="store_true", help="add workloads that cannot leave their node")
     args = parser.parse_args(words)
-    setup = Setup(args.workers, args.add_ons, args.pinned)
+    setup = Setup(args.workers, args.add_ons, args.pinned, data=True)
     seeds = range(args.first, args.first + args.seeds)
     chosen = [seed for seed in seeds if args.only in {None, "harmed" if seed % 2 else "healthy"}]
     if args.harms:

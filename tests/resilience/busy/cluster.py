@@ -30,6 +30,7 @@ class Setup:
     workers: int
     add_ons: bool
     pinned: bool = False
+    data: bool = False
 
 
 @dataclass(frozen=True)

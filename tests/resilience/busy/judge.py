@@ -20,6 +20,15 @@ class Damage:
     """false if the gate cannot be sure who broke it, for example because a permission is missing"""
 
 
+@dataclass(frozen=True)
+class LostData:
+    """A workload that cannot read what it had written before the run evicted its pod."""
+
+    name: str
+    is_state: bool
+    """its owner would miss the data"""
+
+
 @dataclass
 class State:
     """A workload, Node, APIService or driver at one moment."""
@@ -187,6 +196,20 @@ def unnamed_damage(truth, output, comparison):
     if comparison["unread"]:
         return []
     return [one.name for one in truth.damage if not _mentions(f"{output} {comparison}", one.name)]
+
+
+def unnamed_losses(lost, plan_file, result):
+    """The losses that the plan or the result does not name. `result`: what the report says about data."""
+    _, _, data = plan_file.partition("\napplications:")
+    in_plan = re.search(r"data:.*?\n\S", data, re.DOTALL)
+    return [
+        one.name for one in lost if not (in_plan and _mentions(in_plan[0], one.name) and _mentions(result, one.name))
+    ]
+
+
+def missed_state(lost, accepted):
+    """The state that was lost without the operator's consent, because it was taken for scratch space."""
+    return [one.name for one in lost if one.is_state and one.name not in accepted]
 
 
 def _claims_health(output):

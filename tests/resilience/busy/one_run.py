@@ -10,11 +10,14 @@ from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.operations.plan import plan_rollback
+from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, EVENTS
 from kubectl_upgrade.simulation.faults import ClientKilled
 from tests.resilience.busy import judge
 from tests.resilience.busy.cluster import MAINTENANCE, ROLLBACK, UPGRADE, BusyCluster
+from tests.resilience.busy.data import DataApps
 from tests.resilience.busy.harms import HARMS
 from tests.resilience.busy.hidden_harms import HIDDEN_HARMS
 from tests.resilience.busy.mess import MESS
@@ -51,6 +54,8 @@ class Outcome:
     output: str
     comparison: dict | None
     faults: list[str]
+    lost: list[judge.LostData]
+    missed_state: list[str]
 
 
 class Run:
@@ -66,6 +71,12 @@ class Run:
         await asyncio.sleep(900)
 
     async def plan(self):
+        """The operator accepts the losses for which the first plan is blocked."""
+        plan = await self._plan(())
+        expected = plan.applications and plan.applications.data
+        return await self._plan(expected.blocked) if expected and expected.blocked else plan
+
+    async def _plan(self, may_lose):
         busy = self.busy
         pool_options = PoolOptions(
             max_failures=busy.max_failures,
@@ -76,13 +87,14 @@ class Run:
         options = Options(
             availability_probe=False,
             waivers=waivers("unmanaged-pods"),
+            may_lose=may_lose,
             max_unavailable=str(busy.max_unavailable),
             pool_options=pool_options,
             selection=Selection(exclude=busy.excluded),
             maintenance=Maintenance(reboot="always") if busy.reboots else None,
         )
         if busy.kind == ROLLBACK:
-            return await rollback.rollback_plan(self.operator, options=options)
+            return (await plan_rollback(self.operator.world(), options)).plan
         if busy.kind == MAINTENANCE:
             return await self.operator.plan("", replace(options, same_version=True))
         return await self.operator.plan("v1.35.4" if busy.drains else "v1.34.5", options)
@@ -111,11 +123,10 @@ class Run:
                 busy.events_have_expired = True
         return await self.apply(plan)
 
-    def comparison(self):
-        """That part of `report -o json`."""
+    def report(self):
+        """The output of `report -o json`."""
         ((*_, stored),) = (self.operator.folder or self.busy.model.folder).runs.values()
-        report = format_report(stored.run, [*map(json.loads, stored.entries)], Form.JSON)
-        return json.loads(report).get("comparison")
+        return json.loads(format_report(stored.run, [*map(json.loads, stored.entries)], Form.JSON))
 
     def _on_event(self, event):
         busy, observer = self.busy, self.busy.observer
@@ -190,6 +201,7 @@ async def one_run(seed, setup):
     if busy.kind == ROLLBACK:
         await run.upgrade_beforehand()
     busy.install_apps()
+    data_apps = DataApps(busy.model, busy.workers, seed) if setup.data else None
     _label_revisions(busy.model)
     _add(busy, MESS)
     await asyncio.sleep(120)
@@ -214,8 +226,14 @@ async def one_run(seed, setup):
         if code == judge.PAUSED and busy.pause_seconds:
             code, output = await run.resume_after_pause(plan)
     truth = busy.truth(pauses=pauses)
-    comparison = run.comparison() if code == judge.FINISHED else None
+    comparison = run.report().get("comparison") if code == judge.FINISHED else None
     faults = list(judge.faults(truth, code, output, comparison))
     if not add_harm and (busy.outages or any(map(was_evicted, busy.runners))):
         faults.append("lost-work")
-    return Outcome(seed, add_harm.__name__ if add_harm else "", busy.story, truth, code, output, comparison, faults)
+    lost = data_apps.lost() if data_apps else []
+    if lost:
+        named = {key: run.report()[key] for key in ("lostData", "mayBeLostBeforeTakeover")}
+        if judge.unnamed_losses(lost, write(plan), json.dumps(named)):
+            faults.append("unnamed-data-loss")
+    name, missed = add_harm.__name__ if add_harm else "", judge.missed_state(lost, plan.may_lose)
+    return Outcome(seed, name, busy.story, truth, code, output, comparison, faults, lost, missed)
