@@ -1,4 +1,5 @@
-# Takes a backup every night; see `kubectl upgrade-cp explain guides/rollback`. Replace IMAGE.
+# Takes a backup every night, and deletes all but the newest 14.
+# See `kubectl upgrade-cp explain guides/rollback`. Replace IMAGE.
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: control-plane-backup}
@@ -25,7 +26,7 @@ spec:
           containers:
           - name: save
             image: IMAGE
-            args: [backups, save, --backup-to=/backups]
+            args: [backups, save, --keep=14, --backup-to=/backups]
             env:
             - {name: KUBECONFIG, value: /access/kubeconfig}
             - {name: UPGRADE_CP_SSH_CONFIG, value: /access/ssh_config}

@@ -82,7 +82,8 @@ class OnDemandBackup:
     """One backup. It takes no lock, so a client that is killed leaves nothing that blocks another command."""
 
     world: World
-    keep: int
+    keep: int | None
+    """how many backups remain on each node and in `copy_to`; None for all"""
     copy_to: BackupDirectory | None
     stop: Stop
     notify: Callable[[str], None]
@@ -147,7 +148,7 @@ class OnDemandBackup:
         return [self._opened[name] for name in sorted(health, key=rank)]
 
     async def _back_up_all(self, source: _Source) -> None:
-        action = on_demand_backup(source.version, self.id, self.keep)
+        action = on_demand_backup(source.version, self.id, self.keep or "all")
         before = await self._health()
         for opened in self._best_first(before):
             await self._back_up(opened, action, "save")

@@ -29,7 +29,7 @@ async def backup_etcd(action: Action, version: str, backup_id: str = "", keep: s
         if backup_id:
             node.on_demand_backups[name] = bool(keep)
     action.log(f"saved: /var/backups/upgrade-cp/{name}")
-    if keep:
+    if keep not in {"", "all"}:
         _delete(action, *[other for other in reversed(rotated) if other in node.backups][int(keep) - 1 :])
 
 

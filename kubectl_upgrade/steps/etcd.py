@@ -1,6 +1,7 @@
 """Steps for etcd: its backup, its upgrade before a hop, and its downgrade in a rollback."""
 
 from dataclasses import field
+from typing import Literal
 
 from kubectl_upgrade.documents.codec import field_alias
 from kubectl_upgrade.model.inventory import ClusterConfiguration
@@ -60,10 +61,10 @@ class BackupEtcd(Step):
             context.notify(f"the backup does not include {missing}")
 
 
-def on_demand_backup(version: Version, backup_id: str, keep: int | None = None) -> Action:
+def on_demand_backup(version: Version, backup_id: str, keep: int | Literal["all"] | None = None) -> Action:
     """The action for a backup that belongs to no upgrade, named after 8 hexadecimal digits and the current version.
 
-    With `keep`, the node keeps only that many of the backups that were taken with `keep`.
+    `keep` is for `backups save`: how many of that command's backups the node keeps. No other backup is ever rotated.
     """
     arguments = [str(version), backup_id]
     if keep:

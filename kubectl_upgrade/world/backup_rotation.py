@@ -16,10 +16,11 @@ _ABANDONED_SECONDS = 3600
 
 
 @contextmanager
-def rotated_copy(new: NodeBackup, cluster_uid: str, keep: int, notify: Callable[[str], None]) -> Iterator[None]:
+def rotated_copy(new: NodeBackup, cluster_uid: str, keep: int | None, notify: Callable[[str], None]) -> Iterator[None]:
     """Surround the download of `new`. If it succeeds, leave `keep` copies of that node; otherwise delete only `new`.
 
-    Each node's copies are counted separately, so a node that is down keeps its last ones.
+    Without `keep`, all complete copies stay. Each node's copies are counted separately, so a node that is down keeps
+    its last ones.
     """
     try:
         new.make()
@@ -29,6 +30,8 @@ def rotated_copy(new: NodeBackup, cluster_uid: str, keep: int, notify: Callable[
             if not copy.complete and now - written > _ABANDONED_SECONDS:
                 _delete(copy.folder)
         yield
+        if keep is None:
+            return
         # only older ones, so that two commands never delete each other's copies
         own = _written(new.folder)
         older = [copy for written, copy in _copies(new, cluster_uid) if copy.complete and written < own]

@@ -22,13 +22,15 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.backup_directory import BackupDirectory
+from tests.cli.program import run_program
 from tests.support import golden
 from tests.support.backups import assert_copied
 from tests.support.operator import Operator, leftovers
 from tests.support.preparation import prepared
+from tests.support.simulated_program import connected_to
 
 
-async def saved(operator, keep=5, to=None, after=0):
+async def saved(operator, keep=None, to=None, after=0):
     """Run the command, and return the backup's ID."""
     await asyncio.sleep(after)
     world, directory = simulated_world(operator.model), to and BackupDirectory.at(to)
@@ -61,6 +63,25 @@ async def test_every_control_plane_is_saved_and_copied(tmp_path, capsys):
     (copy / ".on-demand").unlink()
     assert_copied(operator, tmp_path)
     assert await leftovers(operator.model) == []
+
+
+def test_only_keep_deletes_backups(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    operator, directory = Operator(sample(1, 0)), tmp_path / "copies"
+
+    def save_and_list(*flags):
+        done = run_program("backups", "save", "--backup-to", str(directory), *flags)
+        assert done.returncode == 0, done.stderr
+        age(directory)
+        assert copies(directory) == {*stored(operator)}
+        return stored(operator)
+
+    with connected_to(operator.model, monkeypatch):
+        *_, scheduled = [save_and_list("--keep", "14") for _ in range(15)]
+        assert len(scheduled) == 14
+        *earlier, manual = save_and_list()
+        assert earlier == scheduled
+        assert save_and_list("--keep", "2")[:-1] == [manual]
 
 
 async def test_retention_and_prune_keep_each_others_backups(capsys):

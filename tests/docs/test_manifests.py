@@ -18,3 +18,8 @@ def test_the_cronjob_starts_the_same_job() -> None:
 def test_a_failed_backup_is_not_retried() -> None:
     """While one node is down, each retry would replace an older backup on the others."""
     assert spec("backup-cronjob.yaml")["jobTemplate"]["spec"]["backoffLimit"] == 0
+
+
+def test_scheduled_backups_do_not_pile_up() -> None:
+    (container,) = spec("backup-cronjob.yaml")["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+    assert "--keep=14" in container["args"]

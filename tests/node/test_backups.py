@@ -95,6 +95,14 @@ def test_the_age_of_a_cluster_does_not_lengthen_its_facts(node: Machine) -> None
     assert NAME not in read
 
 
+def test_on_demand_backups_do_not_hide_that_of_an_upgrade(node: Machine) -> None:
+    node.must(f"""cd {BACKUPS} && touch -d 2020-01-01 {NAME} && seq -f 0000%g-v1.36.0 1000 2001 >/names
+        xargs mkdir </names && sed 's,$,/.on-demand,' /names | xargs touch""")
+    found = node.fact("backups")
+    assert isinstance(found, tuple), found
+    assert (len(found), [backup.name for backup in found if not backup.on_demand]) == (1001, [NAME])
+
+
 RECORDS, DATA = "/var/backups/upgrade-cp-repair", "/opt/etcd data"
 COPIES = {
     f"{DATA}/member.before-repair-20260301T093000": "repair-etcd-20260301T093000",

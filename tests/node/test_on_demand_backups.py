@@ -31,6 +31,8 @@ def test_only_the_oldest_rotated_backups_are_deleted(etcd: Machine) -> None:
     checked = etcd.must(f"cd {newest} && sha256sum --check SHA256SUMS")
     assert checked == "etcd.db: OK\netcdutl: OK\nkubernetes.tar: OK\n"
     etcd.must(f"touch -d tomorrow {newest}/.on-demand")
+    save(etcd, "e", "all")
+    assert stored(etcd) == "12abe"
     save(etcd, "d", "1")
     assert stored(etcd) == "12d"
 

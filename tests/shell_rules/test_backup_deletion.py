@@ -65,11 +65,14 @@ def test_a_complete_backup_is_no_leftover(shell, failing):
     assert shell.names(BACKUPS) == {A, f"{B}.partial"}
 
 
-@pytest.mark.parametrize(("new", "keep", "left"), [(B, 1, {B}), (B, 2, {A, B}), (C, 2, {B, C}), (B, 3, {A, B, C})])
+@pytest.mark.parametrize(
+    ("new", "keep", "left"), [(B, 1, {B}), (B, 2, {A, B}), (C, 2, {B, C}), (B, 3, {A, B, C}), (B, "all", {A, B, C})]
+)
 def test_rotation_keeps_the_newest_backups_and_all_that_are_not_its_own(shell, new, keep, left):
     rotate(shell, "renamed", C, A, B)
     back_up(shell, D, E)
-    assert shell.run(f"mark_on_demand {BACKUPS}/{D} ''; delete_older_backups {BACKUPS}/{new} {keep}").code == 0
+    done = shell.run(f"mark_on_demand {BACKUPS}/{D} ''; delete_older_backups {BACKUPS}/{new} {keep}")
+    assert (done.code, "tail:" in done.text) == (0, False)
     assert shell.names(BACKUPS) == {*left, "renamed", D, E}
 
 

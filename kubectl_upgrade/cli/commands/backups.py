@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import Json, World
 
 # The fact `backups` opens the newest 100 on-demand backups, which include those that are never rotated.
-_KEEP, _MAX_KEEP = 5, 50
+_MAX_KEEP = 50
 _COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
 _COPY_COLUMNS = ("KEPT BY A REPAIR", "NODE", "AGE", "SIZE", "PATH")
 
@@ -63,7 +63,8 @@ def backups(
             min=1,
             max=_MAX_KEEP,
             metavar="N",
-            help=f"With save: how many of its backups to keep, on each node and in DIR.  [default: {_KEEP}]",
+            help="With save: delete all but the N newest backups that `backups save` has taken, on each node and in "
+            "DIR.  [default: keep all]",
         ),
     ] = None,
     backup_to: Annotated[
@@ -88,7 +89,7 @@ def backups(
     holds the cluster's lock. The data and keys that a repair has replaced are listed too, and are deleted only by name.
 
     `backups save` never prompts, so it can run on a schedule. It exits with code 0 only if every control plane has a
-    new, verified backup.
+    new, verified backup. It deletes older backups only with --keep.
     """
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.operations.stored_backups import find_backups
@@ -99,7 +100,7 @@ def backups(
             fix="to delete backups, run: kubectl upgrade-cp backups prune",
         )
     if action is Action.SAVE:
-        _save(connection, keep or _KEEP, backup_to, output)
+        _save(connection, keep, backup_to, output)
         return
     if keep is not None or backup_to is not None:
         raise UsageError(
@@ -118,7 +119,7 @@ def backups(
     wait_for(world, prune(world, names or (), older, stop, _yes if yes else ask), stop)
 
 
-def _save(connection: Connection, keep: int, backup_to: Path | None, output: Output) -> None:
+def _save(connection: Connection, keep: int | None, backup_to: Path | None, output: Output) -> None:
     from kubectl_upgrade.cli.commands.backups_save import save
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.operations.save_backup import OnDemandBackup

@@ -4,7 +4,7 @@
 # A line `Not saved: …` names a part that is missing from the backup.
 #
 # VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
-# VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP.
+# VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP. If KEEP is `all`, it deletes none.
 # The node ends a backup that slows the live API server down (watch.sh), unless `unwatched` follows KEEP.
 
 . "${0%/*}/../lib/action.sh"
@@ -222,7 +222,7 @@ if [ "$#" -ge 2 ]; then
     check_argument ID "$id" '[0-9a-f]{8}'
 fi
 if [ "$#" -ge 3 ]; then
-    check_argument KEEP "$keep" '[1-9][0-9]?'
+    check_argument KEEP "$keep" '[1-9][0-9]?|all'
 fi
 if [ "$#" -ge 4 ]; then
     check_argument OPTION "$4" unwatched

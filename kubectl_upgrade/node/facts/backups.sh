@@ -20,8 +20,17 @@ saved_image() {
     saved_manifest "$1" | manifest_image "$1" - | tr -d ' ' | cut -c 1-300
 }
 
+# Print `SECONDS NAME` for each directory, the newest first. The limit applies to each kind, because on-demand backups can pile up.
+newest_directories() {
+    local seconds name kind
+    find "$backups" -mindepth 1 -maxdepth 1 -type d -printf '%T@ %f\n' 2>/dev/null | sort -rn | while read -r seconds name; do
+        if [ -e "$backups/$name/.on-demand" ]; then kind=on-demand; else kind=run; fi
+        printf '%s\n' "$kind $seconds $name"
+    done | awk -v limit="$max_listed" '++listed[$1] <= limit { sub(/^[^ ]* /, ""); print }'
+}
+
 of_runs=0 on_demand=0
-find "$backups" -mindepth 1 -maxdepth 1 -type d -printf '%T@ %f\n' 2>/dev/null | sort -rn | head -n "$max_listed" |
+newest_directories |
     while read -r _ name; do
         # Skip directories that this tool has not created.
         case $name in *[!0-9A-Za-z.-]*) continue ;; ????????-v*) ;; *) continue ;; esac

@@ -33,9 +33,10 @@ delete_interrupted_backups() {
     done
 }
 
-# delete_older_backups NEW KEEP: leave KEEP backups. NEW is one of them, even if the clock was set back.
+# delete_older_backups NEW KEEP: leave KEEP backups, which is a number or `all`. NEW is one of them, even if the clock was set back.
 delete_older_backups() {
     local directory
+    [ "$2" != all ] || return 0
     for directory in $(_rotated_backups "${1%/*}" | grep -Fxv "$1" | tail -n "+$2"); do
         _delete_backup "$directory"
     done
