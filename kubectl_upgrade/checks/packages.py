@@ -2,11 +2,14 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, systems
+from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, files_of, lost_edit
 from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import some_of
@@ -85,18 +88,18 @@ def _packaged(facts: Facts) -> Iterator[tuple[NodeObject, System]]:
             yield node, system
 
 
-_UNITS = "/systemd/system/"
-
-
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "changed_files"), only_upgrades=True)
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "changed_files"), waiver_destroys=True)
 def changed_files(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new packages do not overwrite any locally modified file.
 
     If kubelet flags were added to /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf, for example, the new
     kubeadm package overwrites that file, and the kubelet starts without these flags
-    (https://github.com/kubernetes/kubernetes/issues/51462).
+    (https://github.com/kubernetes/kubernetes/issues/51462). The same happens in a rollback, and to containerd.service
+    with `--containerd`. `apply` checks each node again before it installs these packages, including the workers that
+    `plan` has not probed. A waiver covers only the files and nodes that the plan lists.
     """
-    alike = defaultdict[tuple[str, ...], list[str]](list)
+    replaces_kubernetes = context.rollback or not context.same_version
+    alike = defaultdict[tuple[Service, tuple[str, ...]], list[str]](list)
     for node, host in answering_nodes(facts):
         if isinstance(host.changed_files, Unknown):
             if host.changed_files != NOT_ASKED and node.name not in context.left_out:
@@ -107,25 +110,31 @@ def changed_files(facts: Facts, context: CheckContext) -> Iterator[Finding]:
                 yield Finding(
                     Level.WARN, why, node.name, "run `dpkg --verify` or `rpm -V` for kubeadm and kubelet on the node"
                 )
-        elif host.changed_files:
-            alike[host.changed_files].append(node.name)
-    for files, names in alike.items():
-        units = [file for file in files if _UNITS in file]
-        message = "files of the Kubernetes packages were modified, and the new packages will overwrite them"
-        if units:
-            yield finding_on(
-                names,
-                Level.BLOCKER,
-                f"{message}: the kubelet would start without the changes in {some_of(units)}",
-                "move the changes to your own drop-in in /etc/systemd/system/kubelet.service.d, then waive this "
-                "check; or copy the whole file to the same path under /etc/systemd/system, where it overrides the "
-                "packaged file",
-            )
-        others = [file for file in files if file not in units]
-        if others:
-            yield finding_on(
-                names, Level.WARN, f"{message}: {some_of(others)}", "back up the changes that you want to keep"
-            )
+            continue
+        if replaces_kubernetes and (files := files_of(host.changed_files, "kubelet")):
+            alike["kubelet", files].append(node.name)
+        if containerd_version(node.runtime) and (files := files_of(host.changed_files, "containerd")):
+            alike["containerd", files].append(node.name)
+    for (service, files), names in alike.items():
+        yield from _overwritten(service, files, names)
+
+
+def _overwritten(service: Service, files: tuple[str, ...], nodes: list[str]) -> Iterator[Finding]:
+    packages, process = ("Kubernetes", "the kubelet") if service == "kubelet" else (service, service)
+    message = f"files of the {packages} packages were modified, and the new packages will overwrite them"
+    if units := edited_units(files, service):
+        finding = finding_on(
+            nodes,
+            Level.BLOCKER,
+            f"{message}: {process} would start without the changes in {some_of(units)}",
+            f"move the changes to your own drop-in in /etc/systemd/system/{service}.service.d, then waive this "
+            f"check; or {KEEP_EDITED_UNIT}",
+        )
+        yield replace(finding, losses=tuple(lost_edit(node, file) for node in nodes for file in units))
+    if others := [file for file in files if file not in units]:
+        yield finding_on(
+            nodes, Level.WARN, f"{message}: {some_of(others)}", "back up the changes that you want to keep"
+        )
 
 
 # how long actions wait for a lock (node/lib/packages/packages.sh)

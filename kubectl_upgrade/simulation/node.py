@@ -194,6 +194,8 @@ class Node(NodeWithHelper):
     """the minor that the package repository serves: v1.34; none if it serves several"""
     family: str = "apt"
     held: list[str] = field(default_factory=lambda: list(KUBERNETES_PACKAGES))
+    changed_files: list[str] = field(default_factory=list)
+    """the files of its packages that an operator has edited; only the fact reads them"""
     joined: tuple[str, str] | None = None
     """node name and CA hash (sha256:…) of the machine that answers at this address, when it is the wrong one"""
     os_id: str = "debian"

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from kubectl_upgrade.model.packaged_units import files_of
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
@@ -193,3 +194,11 @@ def updates_fact(_: ModelCluster, node: Node, take: str, *_except: str) -> list[
     offered = (f"update {update}" for update in node.updates)
     held = (f"held {update}" for update in node.held_updates)
     return [f"manager {'apt' if node.family == 'binary' else node.family}", "listed 3600", *offered, *held]
+
+
+def changed_files_fact(_: ModelCluster, node: Node, containerd: str = "") -> list[str]:
+    """The output of changed-files.sh."""
+    files = files_of(node.changed_files, "kubelet")
+    if containerd and node.runtime != f"containerd://{containerd}":
+        files += files_of(node.changed_files, "containerd")
+    return [*(f"changed {file}" for file in files), f"compared {node.family}"]

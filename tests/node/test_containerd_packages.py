@@ -8,6 +8,7 @@ from tests.node.rpm_roots import REPO_FILES
 from tests.support import golden
 from tests.support.node.containerd import (
     CONFIG,
+    UNIT,
     cache,
     debian_binaries,
     import_pause,
@@ -82,6 +83,16 @@ def test_apt_keeps_the_hold_and_the_open_file_limit(debian):
     assert "LimitNOFILE=infinity:infinity" in debian.file(DROP_IN).read_text()
     install(debian)
     assert "containerd" in debian.held()
+
+
+def test_an_edited_unit_is_reported_if_the_package_would_replace_it(debian):
+    start(debian)
+    assert debian.fact("changed-files", NEW) == ()
+    debian.must(f"echo Environment=HTTPS_PROXY=http://proxy >>{UNIT}")
+    assert debian.fact("changed-files", NEW) == (UNIT,)
+    assert debian.fact("changed-files", OLD) == debian.fact("changed-files") == ()
+    debian.must(f"mkdir -p /etc/systemd/system && cp {UNIT} /etc/systemd/system/")
+    assert debian.fact("changed-files", NEW) == ()
 
 
 def test_a_daemon_that_does_not_start_is_reverted_without_the_old_package(debian):

@@ -29,9 +29,14 @@ def packages(lines: Lines) -> Packages:
 
 @parser
 def changed_files(lines: Lines) -> tuple[str, ...]:
-    """The locally modified files of the Kubernetes packages on a node."""
+    """The locally modified files of the Kubernetes packages on a node, and containerd's unit if it was asked for."""
     lines.one("compared")
     return lines.all("changed")
+
+
+def changed_files_question(containerd: str = "") -> str:
+    """The fact's name with its argument: the version of containerd that the plan installs, if any."""
+    return f"changed-files {containerd}".rstrip()
 
 
 def offers_question(line: str, cluster_line: str = "") -> str:

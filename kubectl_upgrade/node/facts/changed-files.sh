@@ -1,8 +1,9 @@
 # Files of the packages kubeadm and kubelet that were modified on this node, according to the package manager. Configuration
-# files are skipped, because an upgrade keeps them.
+# files are skipped, because an upgrade keeps them. With a version of containerd as the argument, also containerd's unit, if
+# installing that version would replace it.
 # Time limit: 120 s.
 
-include common package-family
+include common containerd-service package-family package-owner
 
 # is_untouched PACKAGE: do timestamps show that nothing has written to its files since dpkg unpacked them? That saves hashing the
 # binaries. dpkg gives each file the mtime from the archive, in whole seconds, and writes the package's list last. Any later write or
@@ -20,21 +21,38 @@ is_untouched() {
         ! printf '%s\n' "$times" | grep -Evxq '[0-9]+\.0+'
 }
 
+# verify_debs PACKAGE…
 verify_debs() {
     local package
-    for package in kubeadm kubelet; do
+    for package; do
         is_untouched "$package" || dpkg --verify "$package"
     done
 }
 
+# verify_containerd_unit VERSION: if the package has another version than the daemon, its files are not expected to match.
+verify_containerd_unit() {
+    local package
+    find_containerd && package=$(package_owner "$daemon_binary") || return 0
+    if [ "$daemon_version" = "$1" ] || [ "$daemon_version" != "$(installed_upstream_version "$package")" ]; then
+        return 0
+    fi
+    if dpkg-query -W "$package" >/dev/null; then
+        verify_debs "$package"
+    else
+        rpm --verify --nodeps "$package"
+    fi | grep '/systemd/system/containerd\.service$'
+}
+
 find_family || family=none
 case $family in
-    apt) found=$(verify_debs 2>&1 </dev/null) ;;
+    apt) found=$(verify_debs kubeadm kubelet 2>&1 </dev/null) ;;
     none) found= ;;
     *) found=$(rpm --verify --nodeps kubeadm kubelet 2>&1 </dev/null) ;;
 esac
+unit=
+[ -z "${1-}" ] || unit=$(verify_containerd_unit "$1" 2>/dev/null </dev/null)
 # both write `..5......   /usr/bin/kubelet`, with a letter before the path for configuration and documents
-printf '%s\n' "$found" | awk '$1 ~ /^..5/ && $2 ~ "^/" { print $2 }' | while read -r file; do
+printf '%s\n' "$found" "$unit" | awk '$1 ~ /^..5/ && $2 ~ "^/" { print $2 }' | while read -r file; do
     case $file in
         # systemd prefers a file of the same name in /etc, which no package overwrites
         */systemd/system/*) [ ! -e "/etc/systemd/system/${file#*/systemd/system/}" ] || continue ;;
