@@ -331,7 +331,7 @@ FACTS: dict[str, Callable[..., list[str]]] = {
     "container-log": _container_log,
     "system": _system,
     "offers": packages.offers_fact,
-    "changed-files": lambda _, node: [f"compared {node.family}"],
+    "changed-files": packages.changed_files_fact,
     "rendered": control_plane_facts.rendered,
     "kubeadm-objects": _kubeadm_objects,
     "kubelet-settings": _kubelet_settings,
