@@ -23,7 +23,12 @@ from kubectl_upgrade.facts.gather import (
     read_kubeadm_config,
 )
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
-from kubectl_upgrade.facts.hosts.packages import images_question, offers_question, updates_question
+from kubectl_upgrade.facts.hosts.packages import (
+    changed_files_question,
+    images_question,
+    offers_question,
+    updates_question,
+)
 from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pod_images import read_pod_images, read_tag_digests
@@ -136,6 +141,9 @@ def _questions_for(options: Options) -> Iterator[str]:
         yield updates_question(options.maintenance.updates) + (" except-containerd" if options.containerd else "")
     if options.containerd:
         yield f"containerd {options.containerd.version}"
+        yield changed_files_question(options.containerd.version)
+    elif not options.same_version:
+        yield changed_files_question()
     if options.maintenance and options.maintenance.reboots:
         yield "reboot"
     if options.renews or not options.same_version:
@@ -279,7 +287,6 @@ async def gather_for_upgrade(
         current = config.kubernetes_version
         sources = (offers_question(newest_minor_to_ask_for(current, requested), current.line), *images_question(images))
     on_demand: tuple[str, ...] = (
-        "changed-files",
         "rendered",
         "kubelet-settings",
         "kubeadm-objects",
@@ -363,7 +370,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     target = target_of(chosen)
     source = with_objects(chosen, names)
     saved_question = f"saved-config-maps {chosen[source].name}"
-    further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "connection-hold")
+    further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "connection-hold", "changed-files")
     if downloads is None:
         further += (offers_question(target.line),)
     # probe every worker: it may have a newer kubelet installed that is not running yet
