@@ -20,6 +20,7 @@ from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.facts.hosts.packages import changed_files_question
 from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
@@ -40,6 +41,7 @@ from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, 
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
+from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, WholeCluster
@@ -48,7 +50,7 @@ from kubectl_upgrade.world import Machine, World
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards
 _WHILE_WORKED_ON = frozenset({"node-answers", "nodes-ready", "nodes-reachable", "version-skew"})
 # facts that only `plan` gathers. Packages and images are not listed, because the first stage downloads them
-_PLAN_ONLY_FACTS = frozenset({"containerd", "changed-files", "configured-paths", "kubelet-settings", "rendered"})
+_PLAN_ONLY_FACTS = frozenset({"containerd", "configured-paths", "kubelet-settings", "rendered"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,6 +173,9 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     questions: tuple[str, ...] = ("reboot",) if plan.steps_of(RebootStep) else ()
     if questions or plan.steps_of(InstallUpdates):
         questions += ("etcd-services",)
+    # a resumed run has replaced files itself; engine/handlers/edited_units.py protects its remaining nodes
+    if not run and (plan.containerd or plan.steps_of(InstallKubeadm)):
+        questions += (changed_files_question(plan.containerd),)
     facts = await retry_api(
         world.clock, lambda: gather(world, target=target, on_demand=questions), PREFLIGHT_RETRY_SECONDS
     )
