@@ -16,6 +16,7 @@ from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.handlers.backups import fetch_backups
+from kubectl_upgrade.engine.handlers.edited_units import protect_containerd_unit, protect_kubelet_unit
 from kubectl_upgrade.engine.handlers.forecast import run_forecast
 from kubectl_upgrade.engine.handlers.hooks import has_run, returning_to_service, run_planned_hook
 from kubectl_upgrade.engine.handlers.own_reboot import announce_own_reboot
@@ -29,7 +30,8 @@ from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start
 from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_pull_baseline
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, PullImages, TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, PullImages, TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.containerd import FetchContainerd
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd, PullEtcd
@@ -72,6 +74,8 @@ class Handling[S: Step]:
 STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(UploadFiles, run=run_upload),
     Handling((FetchPackages, PullImages, PullEtcd), before=upload_again_after_failure),
+    Handling(FetchContainerd, before=protect_containerd_unit),
+    Handling(InstallKubeadm, before=protect_kubelet_unit),
     Handling(BackupEtcd, after_stage=fetch_backups),
     Handling((TryKubelet, TryControlPlane), run=run_trial, after_stage=recover_differences),
     Handling(ForecastDrains, run=run_forecast),
