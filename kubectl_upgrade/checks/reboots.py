@@ -2,6 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
 from kubectl_upgrade.checks.kubelets import next_setting
@@ -11,11 +13,20 @@ from kubectl_upgrade.model.system import Reboot
 from kubectl_upgrade.model.text import some_of
 
 
+class _Problem(NamedTuple):
+    level: Level
+    message: str
+    fix: str
+    loss: str = ""
+    """the manual setting that a reboot discards"""
+
+
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("fail_swap_on", "nodes"),
     on_nodes=("host", "kubelet_config", "reboot"),
     only_reboots=True,
+    waiver_destroys=True,
 )
 def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node keeps its current configuration after a reboot.
@@ -23,15 +34,17 @@ def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     Changes that were not made persistent are lost in a reboot. Swap may be enabled again so that the kubelet does not
     start, etcd's disk may not be mounted so that its member has no data, or the container runtime may not be enabled.
     cloud-init may regenerate /etc/hosts without the name of the API endpoint, or the node may get another host name.
-    The run would stop at the first such node, leaving it drained and down.
+    The run would stop at the first such node, leaving it drained and down. A waiver covers only the mounts and the
+    entries in /etc/hosts that the plan lists.
     """
-    alike = defaultdict[tuple[Level, str, str], list[str]](list)
+    alike = defaultdict[_Problem, list[str]](list)
     for node, host in answering_nodes(facts):
         if isinstance(host.reboot, Reboot):
             for problem in _problems(node, host, host.reboot, facts, context):
                 alike[problem].append(node.name)
-    for (level, message, fix), names in alike.items():
-        yield finding_on(names, level, message, fix)
+    for (level, message, fix, loss), names in alike.items():
+        losses = tuple(f"{name}:{loss}" for name in names if loss and level is Level.BLOCKER)
+        yield replace(finding_on(names, level, message, fix), losses=losses)
 
 
 @Check(levels=(Level.WARN,), reads=("client_node", "nodes"), only_reboots=True)
@@ -52,21 +65,28 @@ def client_survives_reboot(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
 def _problems(
     node: NodeObject, host: HostFacts, reboot: Reboot, facts: Facts, context: CheckContext
-) -> Iterator[tuple[Level, str, str]]:
-    """Level, message and fix of each problem."""
+) -> Iterator[_Problem]:
+    """What would be different after a reboot."""
     for unit in reboot.off:
-        yield Level.BLOCKER, f"{unit} does not start at boot", f"run `systemctl enable {unit}` on the node"
+        yield _Problem(Level.BLOCKER, f"{unit} does not start at boot", f"run `systemctl enable {unit}` on the node")
     if reboot.swaps and next_setting(host, context, "failSwapOn", facts.fail_swap_on).value != "false":
         yield _swap_problem(reboot)
     for mount in reboot.by_hand:
         message = f"the file system on {mount} will not be mounted after a reboot"
-        yield Level.BLOCKER, message, "list this device in /etc/fstab without noauto, or enable a mount unit for it"
+        yield _Problem(
+            Level.BLOCKER,
+            message,
+            "list this device in /etc/fstab without noauto, or enable a mount unit for it",
+            mount,
+        )
     if reboot.relabels:
         message = "SELinux will relabel all files at the next boot (/.autorelabel), which can take hours"
-        yield Level.BLOCKER, message, "reboot that node separately first; deleting the file leaves wrong labels"
+        yield _Problem(
+            Level.BLOCKER, message, "reboot that node separately first; deleting the file leaves wrong labels"
+        )
     if context.updates and reboot.boot_mib < reboot.kernel_mib:
         message = f"/boot has {reboot.boot_mib} MiB free, but another kernel needs {reboot.kernel_mib} MiB"
-        yield (
+        yield _Problem(
             Level.BLOCKER,
             message,
             "remove old kernels from the node (apt-get autoremove --purge; dnf remove --oldinstallonly)",
@@ -74,44 +94,45 @@ def _problems(
     for setting in reboot.unset:
         message = f"{setting} is in effect now, but is not set at boot: it is lost unless a service sets it again"
         fix = "set it in /etc/sysctl.d or /etc/modules-load.d; `systemd-analyze cat-config sysctl.d` lists the files"
-        yield Level.WARN, message, f"{fix} in the order in which they are read, and the last value wins"
+        yield _Problem(Level.WARN, message, f"{fix} in the order in which they are read, and the last value wins")
     if node.control_plane and node.internal_ip in reboot.dynamic:
         message = (
             "the node gets its address from DHCP; if the address changes after a reboot, etcd and the API server do "
             "not start"
         )
-        yield Level.WARN, message, "reserve this address for the node on the DHCP server"
+        yield _Problem(Level.WARN, message, "reserve this address for the node on the DHCP server")
     yield from _name_problems(node, reboot)
     for reason in reboot.reasons:
-        yield Level.INFO, f"a reboot is already pending: {reason}", ""
+        yield _Problem(Level.INFO, f"a reboot is already pending: {reason}", "")
 
 
-def _swap_problem(reboot: Reboot) -> tuple[Level, str, str]:
+def _swap_problem(reboot: Reboot) -> _Problem:
     enables = f"a reboot enables swap ({some_of(reboot.swaps)})"
     fix = "remove it from /etc/fstab, or `systemctl mask` its unit"
     if reboot.swapoff_files:
         message = f"{enables}, so the kubelet starts only once the swapoff in {reboot.swapoff_files[0]} has disabled it"
-        return Level.WARN, message, fix
-    return Level.BLOCKER, f"{enables}, which keeps the kubelet from starting", fix
+        return _Problem(Level.WARN, message, fix)
+    return _Problem(Level.BLOCKER, f"{enables}, which keeps the kubelet from starting", fix)
 
 
 _PURPOSES: Mapping[str, str] = {"api": "the API endpoint", "etcd": "the etcd endpoint", "registry": "the registry"}
 
 
-def _name_problems(node: NodeObject, reboot: Reboot) -> Iterator[tuple[Level, str, str]]:
-    """Level, message and fix of each change to the node's name, or to how it resolves names."""
+def _name_problems(node: NodeObject, reboot: Reboot) -> Iterator[_Problem]:
+    """Each change to the node's name, or to how it resolves names."""
     for lost in reboot.lost_names:
         dns = "resolves it to another address" if lost.in_dns else "does not resolve it"
-        yield (
+        yield _Problem(
             Level.WARN if lost.in_dns or lost.purpose == "registry" else Level.BLOCKER,
             (
                 f"cloud-init regenerates /etc/hosts at boot (manage_etc_hosts) without "
                 f"{_PURPOSES.get(lost.purpose, 'the name')} {lost.name}, and DNS {dns}"
             ),
             "add the entry to the template in /etc/cloud/templates that the header of /etc/hosts names",
+            f"/etc/hosts:{lost.name}",
         )
     if reboot.next_hostname not in {"", node.name}:
-        yield (
+        yield _Problem(
             Level.WARN,
             (
                 f"/etc/hostname contains {reboot.next_hostname}: unless a service sets the current host name again at "
@@ -120,7 +141,7 @@ def _name_problems(node: NodeObject, reboot: Reboot) -> Iterator[tuple[Level, st
             f"run `hostnamectl set-hostname {node.name}` on the node",
         )
     if reboot.lost_nameservers:
-        yield (
+        yield _Problem(
             Level.WARN,
             f"NetworkManager regenerates /etc/resolv.conf at boot without {some_of(reboot.lost_nameservers)}",
             "add the nameservers to the connection: `nmcli connection modify NAME +ipv4.dns ADDRESS`",

@@ -1,6 +1,7 @@
 """Checks that new API servers get the settings which they need to read the data in etcd."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.checks.manifest_edits import manifest_edits
@@ -28,6 +29,7 @@ _FIX = (
     on_nodes=("flags", "rendered"),
     only_upgrades=True,
     reconfigures=True,
+    waiver_destroys=True,
 )
 def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new API servers can read the data in etcd.
@@ -40,19 +42,20 @@ def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Findin
     """
     if not context.restarts_control_planes:
         return
-    alike: dict[tuple[str, bool], list[str]] = {}
+    alike: dict[tuple[tuple[str, ...], bool], list[str]] = {}
     for name, host in _control_planes(facts):
         if flags := sorted(_only_in_manifest(facts.kubeadm_config, host)):
             kept = all(manifest_setting(_SERVER, flag) in context.storage_settings.get(name, ()) for flag in flags)
-            alike.setdefault((", ".join(flags), kept), []).append(name)
-    for (listed, kept), names in alike.items():
-        problem = f"kubeadm-config does not set {listed} to the value in kube-apiserver.yaml"
+            alike.setdefault((tuple(flags), kept), []).append(name)
+    for (unset, kept), names in alike.items():
+        problem = f"kubeadm-config does not set {', '.join(unset)} to the value in kube-apiserver.yaml"
         if kept:
             message = f"{problem}; the plan keeps it, but a control plane that joins later could not read etcd's data"
             yield finding_on(names, Level.WARN, message, f"before you add a control plane, {_FIX}")
         else:
             message = f"{problem}, so an API server that kubeadm configures could not read the data in etcd"
-            yield finding_on(names, Level.BLOCKER, message, _FIX)
+            losses = tuple(f"{name}:{flag}" for name in names for flag in unset)
+            yield replace(finding_on(names, Level.BLOCKER, message, _FIX), losses=losses)
 
 
 def storage_settings(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import pairwise
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
@@ -104,18 +105,23 @@ _REJECTIONS: dict[PodTrait, tuple[str, str]] = {
 }
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "kept_pods"), only_upgrades=True)
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "kept_pods"), only_upgrades=True, waiver_destroys=True)
 def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new kubelet admits the pods that keep running on its node.
 
     A kubelet that starts treats every pod as new, and fails those that it would not admit now, regardless of their
     PodDisruptionBudgets (https://github.com/kubernetes/kubernetes/issues/123980). That blocks a minor upgrade with
-    `--no-drain`, and is a warning in a patch upgrade. The check node-capacity covers pods that no longer fit.
+    `--no-drain`, and is a warning in a patch upgrade. The check node-capacity covers pods that no longer fit. A failed
+    pod loses its emptyDir volumes, so a waiver covers only the workloads that the plan lists.
     """
     if not facts.kept_pods or isinstance(facts.kept_pods, Unknown):
         return
+    minor = _with_new_minor(facts, context)
     for trait, (what, fix) in _REJECTIONS.items():
-        yield from _findings([pod for pod in facts.kept_pods if trait in pod.traits], facts, context, what, fix)
+        pods = [pod for pod in facts.kept_pods if trait in pod.traits]
+        losses = tuple(sorted({pod.workload for pod in pods if pod.node in minor}))
+        for finding in _findings(pods, facts, context, what, fix):
+            yield replace(finding, losses=losses) if finding.level is Level.BLOCKER else finding
 
 
 def _findings(pods: list[KeptPod], facts: Facts, context: CheckContext, what: str, fix: str) -> Iterator[Finding]:

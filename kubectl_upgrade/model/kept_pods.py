@@ -21,3 +21,5 @@ class KeptPod(NamedTuple):
     """`namespace/name`"""
     node: str
     traits: tuple[PodTrait, ...]
+    workload: str
+    """`namespace/name` of its Deployment or other controller, or else of the pod"""

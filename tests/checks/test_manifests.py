@@ -205,6 +205,8 @@ def test_an_api_server_that_could_not_read_what_is_stored_blocks(flag: str) -> N
         facts = with_host(facts, node, flags=(given(MANIFEST),))
     (finding,) = results_of(facts, "stored-data-readable")
     golden.check(finding, flag, "blocker", "cp1")
+    (found,) = findings_of(facts, "stored-data-readable")
+    assert found.losses == tuple(f"{node}:--{flag}" for node in ("cp1", "cp2", "cp3"))
     kept = replace(facts, kubeadm_config=replace(facts.kubeadm_config, given=(given("apiServer.extraArgs"),)))
     assert not results_of(kept, "stored-data-readable")
     other = replace(rendered(), differences={"kube-apiserver": (Difference(what=f"--{flag}", now="", later=""),)})

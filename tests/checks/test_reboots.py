@@ -10,7 +10,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
 from kubectl_upgrade.model.packages import Update, Updates
-from kubectl_upgrade.model.system import Reboot
+from kubectl_upgrade.model.system import LostName, Reboot
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden
 from tests.support.checks import results_of, with_host
@@ -25,6 +25,18 @@ def rebooting(facts: Facts | None = None, node: str = "", **changes: Any) -> Fac
     for name in facts.hosts:
         facts = with_host(facts, name, reboot=replace(HEALTHY, **changes) if name == node else HEALTHY)
     return facts
+
+
+def test_a_waiver_covers_only_the_mounts_and_names_that_the_plan_lists() -> None:
+    def results(*covered: str) -> list[str]:
+        context = CheckContext(Version.parse("v1.35.4"), reboots=True)
+        judged = run_checks(facts, context, {"survives-reboot"}, {"survives-reboot": covered})
+        return [one.result for one in judged if one.check == "survives-reboot"]
+
+    name = LostName(name="api.example", purpose="api", in_dns=False)
+    facts = rebooting(node="cp1", relabels=True, by_hand=("/var/lib/etcd",), lost_names=(name,))
+    assert results() == ["blocker", "waived", "blocker"]
+    assert results("cp1:/var/lib/etcd", "cp1:/etc/hosts:api.example") == ["waived"] * 3
 
 
 def test_healthy_nodes_survive_a_reboot() -> None:

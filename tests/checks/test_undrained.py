@@ -141,6 +141,23 @@ async def test_apply_finds_a_pod_that_is_newer_than_the_plan():
     assert [line.split()[0] for line in findings(check_results, "pod-readmission")] == ["warn"]
 
 
+async def test_a_waiver_covers_only_the_workloads_that_the_plan_lists():
+    def add_replica(revision):
+        metadata = add_pod(model, f"web-{revision}-a", "w1", nodeSelector={"disk": "ssd"})["metadata"]
+        metadata["labels"] = {"pod-template-hash": revision}
+        metadata["ownerReferences"] = [{"kind": "ReplicaSet", "name": f"web-{revision}", "controller": True}]
+
+    model = sample(1, 1, FROM)
+    add_replica("old")
+    plan = plan_upgrade(await checked(model, NEXT, waiving("pod-readmission")))
+    assert plan.covered_losses["pod-readmission"] == {"shop/web"}
+    add_replica("new")
+    await examine(simulated_world(model), plan)
+    add_pod(model, "db", "w1", nodeSelector={"disk": "ssd"})
+    with pytest.raises(PreflightError, match="does not cover shop/db"):
+        await examine(simulated_world(model), plan)
+
+
 async def test_pods_that_cannot_be_listed_are_not_taken_for_safe():
     model = sample(1, 1, FROM)
     upgrade = await checked(model, NEXT)
