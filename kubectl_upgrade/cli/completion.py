@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine
 from dataclasses import fields
 from enum import Enum
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -24,9 +25,10 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import World
 
 _NAME = "kubectl_complete-upgrade_cp"
-_SCRIPT = """\
+_SIGNATURE = "Written by `kubectl upgrade-cp completion install`."
+_SCRIPT = f"""\
 #!/bin/sh
-# kubectl runs this to complete `kubectl upgrade-cp`. Written by `kubectl upgrade-cp completion install`.
+# kubectl runs this to complete `kubectl upgrade-cp`. {_SIGNATURE}
 exec kubectl-upgrade_cp __complete "$@"
 """
 
@@ -65,6 +67,11 @@ def completion(
     directory = (directory or _plugin_directory()).absolute()
     file = directory / _NAME
     try:
+        if (file.is_symlink() or file.exists()) and not (file.is_file() and _SIGNATURE.encode() in file.read_bytes()):
+            raise UsageError(
+                f"{file} exists, and this command has not written it",
+                fix=f"to replace it, run `rm {quote(str(file))}`, then this command again",
+            )
         file.write_text(_SCRIPT)
         file.chmod(0o755)
     except OSError as error:

@@ -4,7 +4,7 @@ import asyncio
 import json
 import sys
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AbstractContextManager, nullcontext, redirect_stderr
+from contextlib import AbstractContextManager, nullcontext, redirect_stderr, suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -33,6 +33,7 @@ type Show = Callable[..., AbstractContextManager[Watch]]
 _MAX_FAILURES = 10
 # simulated seconds between an error and the next apply; a rebooting node is back by then
 _SECONDS_BEFORE_RETRY = 60
+_HTML = b"<!doctype html>"
 
 
 def rehearse(
@@ -89,8 +90,8 @@ def rehearse(
 
     planned = parse_faults(faults or [])
     show = partial(show_progress, form=progress, verbose=verbose or v, ticks=False)
-    if report is not None and not report.parent.is_dir():
-        raise UsageError(f"--report: there is no directory {report.parent}", fix="create it, or choose another file")
+    if report is not None:
+        _require_report_file(report)
     if file is None and progress is ProgressForm.JSON:
         raise UsageError(
             "--progress json needs a PLAN: without one, the sample's plan goes to stdout", fix="add a PLAN"
@@ -146,6 +147,22 @@ def _next_commands(file: Path | None, plan: Plan | None) -> tuple[str, ...]:
         return ("plan -o p.yaml   # for your own cluster",)
     name = "PLAN" if file == STDIN else quote(str(file))
     return f"prepare {name}", f"apply {name} --digest {digest(plan)}"
+
+
+def _require_report_file(file: Path) -> None:
+    """`rehearse --report p.yaml` is an easy mistake, and must not replace the plan with a report."""
+    if not file.parent.is_dir():
+        raise UsageError(f"--report: there is no directory {file.parent}", fix="create it, or choose another file")
+    start = b""
+    with suppress(OSError):  # writing the file reports the error
+        if file.is_file():
+            with file.open("rb") as existing:
+                start = existing.read(len(_HTML))
+    if start not in {b"", _HTML}:
+        raise UsageError(
+            f"--report {file}: this file is not an HTML report, and the report would overwrite it",
+            fix="name another file, as in: kubectl upgrade-cp rehearse PLAN --report report.html",
+        )
 
 
 def _write_report(model: ModelCluster, file: Path) -> None:
