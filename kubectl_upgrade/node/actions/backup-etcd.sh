@@ -203,7 +203,7 @@ save_backup() {
     if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
         [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" \
             "see \`kubectl upgrade-cp explain guides/rollback/external-etcd\`, then apply again"
-        rm -f "$partial"/*
+        rm -f "${partial:?}"/*
         report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
     fi
     save_files

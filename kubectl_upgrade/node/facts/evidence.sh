@@ -37,9 +37,9 @@ for component in $all_components; do
     # After a restart or a revert, the cause of the failure is in the log before the newest one.
     find -H "${pod_logs:-/var/log/pods}" -path "*/kube-system_$component-*/$component/*.log" -printf '%T@ %p\n' 2>/dev/null |
         sort -n | tail -n 2 | while read -r _ log; do
-        section "last lines of $component: $log"
-        try tail -n 15 "$log"
-    done
+            section "last lines of $component: $log"
+            try tail -n 15 "$log"
+        done
 done
 section "manifests"
 try ls -l /etc/kubernetes/manifests

@@ -13,10 +13,10 @@ print_backup_revisions() {
     local directory revision
     find /var/backups/upgrade-cp -maxdepth 2 -name etcd.db -printf '%T@ %h\n' 2>/dev/null |
         sort -rn | head -n 3 | while read -r _ directory; do
-        if revision=$(database_revision "$directory/etcd.db"); then
-            echo "backup-revision $revision ${directory##*/}"
-        fi
-    done
+            if revision=$(database_revision "$directory/etcd.db"); then
+                echo "backup-revision $revision ${directory##*/}"
+            fi
+        done
 }
 
 [ -e "$etcd_manifest" ] || exit 0

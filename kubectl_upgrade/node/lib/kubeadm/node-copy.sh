@@ -87,11 +87,11 @@ copy_node_files() {
     find "$node_copy$manifests" "$node_copy$pki" "$node_copy"/etc/kubernetes/*.conf \
         "$node_copy"/var/lib/kubelet/*.yaml "$node_copy"/var/lib/kubelet/*.env \
         -type l 2>/dev/null | while IFS= read -r path; do
-        rm -f "$path" || exit
-        if [ -e "${path#"$node_copy"}" ]; then
-            cp -aL "${path#"$node_copy"}" "$path" || exit
-        fi
-    done || return
+            rm -f "$path" || exit
+            if [ -e "${path#"$node_copy"}" ]; then
+                cp -aL "${path#"$node_copy"}" "$path" || exit
+            fi
+        done || return
     # leftovers of an interrupted exchange
     find "$node_copy" -name '.upgrade-cp-*' -delete
     true >"$node_copy/etc/kubernetes/tmp/copied" && find "$node_copy" -type f -exec touch -d @0 {} +

@@ -36,8 +36,8 @@ download_updates() {
         sed -n 's/^ *replacing  *\([^ ]*\)\..*/removes \1/p; /going to be REMOVED:$/{n; s/^ */removes /p;}' "$manager_output"
         find "$run_sandbox/packages" -name '*.rpm' -exec rpm -qp --nosignature --qf '%{NAME} %{EVR}\n' '{}' + 2>/dev/null |
             sort -u | while read -r name new; do
-            printf '%s\n' "$updates" | grep -q "^update $name " || echo "update $name $(newest_installed "$name") ${new#0:}"
-        done
+                printf '%s\n' "$updates" | grep -q "^update $name " || echo "update $name $(newest_installed "$name") ${new#0:}"
+            done
     } | sed '/^$/d')
     held=$(printf '%s\n' "$updates" | sed -n 's/^update \([^ ]*\) .*/\1/p' | filter_held | tr '\n' ' ')
     [ -z "$held" ] || fail "updates need newer versions of packages that are on hold: $held" \

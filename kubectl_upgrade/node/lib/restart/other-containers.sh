@@ -14,10 +14,10 @@ static_pod_processes() {
     find /proc/[0-9]*/ns/mnt ! -lname "mnt:?$(readlink /proc/self/ns/mnt | tr -cd 0-9)?" -printf '%h/../mountinfo\0' 2>/dev/null |
         xargs -r -0 grep -EHos '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/[^/ ]+/' |
         sed -E 's,^/proc/([0-9]+)/.*/([0-9a-f]{32})/containers/([^/]+)/$,\1 \2 \3,' | sort -u | while read -r pid uid container; do
-        parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
-        [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] ||
-            grep -Fq "/$uid/containers/$container/" /proc/self/mountinfo || echo "$pid $uid $container"
-    done
+            parent=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status" 2>/dev/null)
+            [ "$(readlink "/proc/$pid/ns/mnt")" = "$(readlink "/proc/$parent/ns/mnt")" ] ||
+                grep -Fq "/$uid/containers/$container/" /proc/self/mountinfo || echo "$pid $uid $container"
+        done
 }
 
 # other_containers all|COMPONENT…: print `PID CONTAINER` for those of all static pods, or only for the sidecars of these components.
