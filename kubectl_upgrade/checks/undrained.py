@@ -61,13 +61,16 @@ def undrained_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             affected[hazard].update(names)
         if (rules := rules_for(to)) and rules.undrained.resets_readiness:
             reset.update(names)
+    minor = _with_new_minor(facts, context)
     for hazard, nodes in affected.items():
         possible = _with_selinux(nodes, facts) if hazard.pods == "selinux-volume" else nodes
         pods = [pod for pod in facts.kept_pods if hazard.pods in pod.traits and pod.node in possible]
-        yield from _findings(pods, facts, context, hazard.what, f"{hazard.fix}; {hazard.source}")
+        yield from _findings(
+            pods, {pod for pod in pods if pod.node in minor}, hazard.what, f"{hazard.fix}; {hazard.source}"
+        )
 
     # no pod names: they change with every rollout, and the plan would change with them
-    minor, effects = _with_new_minor(facts, context), []
+    effects = []
     if count := sum("probes" in pod.traits and pod.node in minor and pod.node in reset for pod in facts.kept_pods):
         effects.append(f"{several(count, 'pod')} with probes may not be Ready for one probe period")
     if count := sum("csi-volume" in pod.traits and pod.node in minor for pod in facts.kept_pods):
@@ -111,24 +114,26 @@ def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
     A kubelet that starts treats every pod as new, and fails those that it would not admit now, regardless of their
     PodDisruptionBudgets (https://github.com/kubernetes/kubernetes/issues/123980). That blocks a minor upgrade with
-    `--no-drain`, and is a warning in a patch upgrade. The check node-capacity covers pods that no longer fit. A failed
-    pod loses its emptyDir volumes, so a waiver covers only the workloads that the plan lists.
+    `--no-drain`, and is a warning in a patch upgrade, unless the pod has state in a local volume that `--may-lose` does
+    not name. A waiver covers only the workloads that the plan lists. The check node-capacity covers pods that no longer
+    fit.
     """
     if not facts.kept_pods or isinstance(facts.kept_pods, Unknown):
         return
     minor = _with_new_minor(facts, context)
     for trait, (what, fix) in _REJECTIONS.items():
         pods = [pod for pod in facts.kept_pods if trait in pod.traits]
-        losses = tuple(sorted({pod.workload for pod in pods if pod.node in minor}))
-        for finding in _findings(pods, facts, context, what, fix):
+        at_risk = {pod for pod in pods if pod.has_local_state and not context.consent.covers(pod.workload, pod.name)}
+        blocking = at_risk | {pod for pod in pods if pod.node in minor}
+        losses = tuple(sorted({pod.workload for pod in blocking}))
+        for finding in _findings(pods, blocking, what, fix):
             yield replace(finding, losses=losses) if finding.level is Level.BLOCKER else finding
 
 
-def _findings(pods: list[KeptPod], facts: Facts, context: CheckContext, what: str, fix: str) -> Iterator[Finding]:
-    """A blocker for the pods that only `--no-drain` leaves running, and a warning for the others."""
-    minor = _with_new_minor(facts, context)
+def _findings(pods: list[KeptPod], blocking: set[KeptPod], what: str, fix: str) -> Iterator[Finding]:
+    """A blocker for the `blocking` pods, and a warning for the others."""
     for level in (Level.BLOCKER, Level.WARN):
-        if chosen := sorted(pod for pod in pods if (pod.node in minor) == (level is Level.BLOCKER)):
+        if chosen := sorted(pod for pod in pods if (pod in blocking) == (level is Level.BLOCKER)):
             nodes = sorted({pod.node for pod in chosen}, key=natural_sort_key)
             yield finding_on(nodes, level, f"{what}: {some_of([pod.name for pod in chosen], _NAMED)}", fix)
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.placement import claims_of, placement_of
-from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, controller, pod_name
+from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move
 from kubectl_upgrade.facts.shapes import KeptPodShape
 from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
 from kubectl_upgrade.model.nodes import NodeObject
@@ -31,17 +31,14 @@ async def read_kept_pods(
         traits = tuple(_traits(pod, node))
         if node.name in undrained:
             traits += tuple(_probes_and_volumes(pod, plugins))
-        return KeptPod(pod_name(pod), node.name, traits, _workload(pod)) if traits else None
+        if not traits:
+            return None
+        moving = moving_pod(pod, ())
+        has_local_state = must_move(pod) and any(volume.holds_state for volume in moving.local_volumes)
+        return KeptPod(str(moving), node.name, traits, moving.workload_name, has_local_state)
 
     pods = cluster.list_mapped("/api/v1/pods", keep, shape=KeptPodShape, fields=UNFINISHED)
     return await unless_forbidden(pods, "list pods in all namespaces")
-
-
-def _workload(pod: Json) -> str:
-    metadata = pod["metadata"]
-    revision = (metadata.get("labels") or {}).get("pod-template-hash", "")
-    name = (controller(pod) or metadata)["name"].removesuffix(f"-{revision}")
-    return f"{metadata['namespace']}/{name}"
 
 
 async def _read_volume_plugins(cluster: Cluster) -> Mapping[str, str]:

@@ -241,20 +241,16 @@ class SnapshotPodShape(TypedDict, total=False):
     status: _SnapshotPodStatus
 
 
-class _KeptContainer(_Probes, total=False):
-    name: str
+class _KeptContainer(_MovingContainer, total=False):
     restartPolicy: str
     resources: dict[str, Any] | None
     securityContext: dict[str, Any] | None
 
 
-class _KeptVolume(_Volume, total=False):
-    name: str
-    ephemeral: dict[str, Any] | None
-
-
 class _KeptPodSpec(TypedDict, total=False):
     nodeName: str
+    restartPolicy: str
+    priorityClassName: str
     nodeSelector: dict[str, str] | None
     affinity: _Affinity | None
     tolerations: list[_Toleration] | None
@@ -262,7 +258,7 @@ class _KeptPodSpec(TypedDict, total=False):
     securityContext: dict[str, Any] | None
     containers: list[_KeptContainer]
     initContainers: list[_KeptContainer] | None
-    volumes: list[_KeptVolume] | None
+    volumes: list[_Volume] | None
 
 
 class _NamedStatus(TypedDict, total=False):

@@ -23,3 +23,5 @@ class KeptPod(NamedTuple):
     traits: tuple[PodTrait, ...]
     workload: str
     """`namespace/name` of its Deployment or other controller, or else of the pod"""
+    has_local_state: bool = False
+    """in an emptyDir or a hostPath"""

@@ -251,3 +251,9 @@ def test_a_namespace_covers_pods_that_appear_later(model):
     assert (was_evicted(pod), len(app.lost)) == (True, 1)
     assert lines_with(output, "Pod shop/build")
     assert "Lost local data: shop/metrics." in output
+
+
+def test_a_patch_upgrade_is_blocked_if_the_new_kubelet_would_reject_a_pod_with_state(model):
+    DataApp(model, "StatefulSet", "metrics", ["w1"], {"/prometheus": empty_dir()}, nodeSelector={"removed": "label"})
+    assert lines_with(plan(4, to=PATCH), "BLOCKS", "pod-readmission", "shop/metrics")
+    assert lines_with(plan(0, "--may-lose", "shop/metrics", to=PATCH), "WARN", "pod-readmission")
