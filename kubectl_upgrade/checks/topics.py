@@ -15,6 +15,7 @@ _MODULES = {
     "Configuration and manual edits": ("configuration", "manifests", "settings", "reconfiguration"),
     "Add-ons and admission webhooks": ("add_ons", "network", "coredns", "kube_proxy", "admission", "drained_webhooks"),
     "Drains and workloads": ("drains", "outages", "evictions", "single_replicas", "undrained"),
+    "Data of workloads": ("local_data", "image_tags"),
     "Cluster API and machine-controller": ("machines", "rollouts"),
     "Operating system updates and reboots": ("updates", "reboots", "boot_webhooks"),
     "Earlier runs and rollbacks": ("other_upgrades", "rollback"),

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.placement import claims_of, placement_of
-from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move
+from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move, pod_name
 from kubectl_upgrade.facts.shapes import KeptPodShape
 from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
 from kubectl_upgrade.model.nodes import NodeObject

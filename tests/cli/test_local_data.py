@@ -179,8 +179,8 @@ def test_pinning_is_advised_only_if_all_replicas_share_the_node(model):
     DataApp(model, "Deployment", "one", ["w1", "w1"], {"/data": host_path("/srv/one")})
     DataApp(model, "Deployment", "spread", ["w1", "w2"], {"/data": host_path("/srv/spread")})
     output = plan(4)
-    assert lines_with(output, "patch deployment one", '"Recreate"')
-    assert "patch deployment spread" not in output
+    assert re.findall(r"patch deployment (\w+) .*Recreate", output) == ["one"]
+    assert lines_with(output, "BLOCKS", "shop/spread")
 
 
 def test_claims_that_cannot_be_judged_do_not_pass(model):

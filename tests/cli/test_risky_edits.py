@@ -52,11 +52,11 @@ def test_warnings_come_directly_after_the_title():
     assert show(text, "markdown").splitlines()[2] == "> [!WARNING]"
 
 
-def test_a_generated_plan_has_no_warning_and_shows_its_destructive_default():
+def test_a_generated_plan_has_no_warning_and_says_what_it_keeps():
     data = json.loads(show(PLAN.read_text(), "json"))
     assert (data["warnings"], data["departures"]) == ([], [])
     assert data["summary"]["edited"].startswith("no")
-    assert "emptyDir data is deleted" in data["summary"]["drains"]
+    assert data["summary"]["data"].startswith("kept")
     assert data["summary"]["rollback"].startswith("possible to v1.36.3")
 
 

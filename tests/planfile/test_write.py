@@ -20,7 +20,7 @@ def test_a_summary_comes_first(three: str) -> None:
     summary = write(load_checked(three.encode(), "p")).partition("\n#\n")[0].splitlines()
     assert summary[0].endswith(": v1.34.4 -> v1.35.4")
     labels = [line.split()[1] for line in summary[1:]]
-    assert labels == ["Nodes", "etcd", "API", "Applications", "Pool", "Drains", "Rollback", "Waivers"]
+    assert labels == ["Nodes", "etcd", "API", "Applications", "Data", "Pool", "Drains", "Rollback", "Waivers"]
 
 
 def test_steps_come_before_pinned_facts(three: str) -> None:

@@ -239,7 +239,6 @@ def test_no_hops_are_planned_when_a_check_finds_no_way() -> None:
 
 
 def test_a_waiver_without_a_finding_ignores_no_error_of_kubeadm() -> None:
-    """Pods without a controller come and go, so their waiver counts even if there is none today."""
     target = Version.parse("v1.35.4")
     facts = sample_facts()
     options = Options(waivers=waivers("kernel", "webhooks", "cgroup-v1", "unmanaged-pods"))
@@ -248,4 +247,4 @@ def test_a_waiver_without_a_finding_ignores_no_error_of_kubeadm() -> None:
     stages = [stage for hop in plan.hops for stage in hop.stages]
     kubeadm = [step for stage in stages for step in stage.steps_of(KubeadmApply, KubeadmNode)]
     assert {step.ignore_preflight_errors for step in kubeadm} == {()}
-    assert {drain.unmanaged_pods for stage in stages for drain in stage.steps_of(DrainNode)} == {"delete"}
+    assert plan.covered_losses["unmanaged-pods"] == frozenset()

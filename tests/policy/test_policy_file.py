@@ -40,6 +40,7 @@ SAME = {
     "select: [tier=web]\nexclude: [w1]": "--select tier=web --exclude w1",
     "drain: false\n" + WAIVER.replace("cgroup-v1", "drain"): "--no-drain --waive drain=soon@until=2999-01-31",
     "surge: true": "--surge",
+    "mayLose: [ci, shop/cache]": "--may-lose shop/cache --may-lose ci",
     "restartOnce: false\nkubeletViaEndpoint: false": "--no-restart-once --no-kubelet-via-endpoint",
     "trial: false": "--no-trial",
     "twoStep: true": "--two-step",

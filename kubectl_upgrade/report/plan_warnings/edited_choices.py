@@ -21,7 +21,7 @@ from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.hooks import Hook
 
 # top-level fields that are options, not facts of the cluster
-PLAN_OPTIONS = frozenset({"availability", "recoveryLimitSeconds", "surge"})
+PLAN_OPTIONS = frozenset({"availability", "mayLose", "recoveryLimitSeconds", "surge"})
 _MOST_RENAMED = 200
 _OWN_WARNINGS = {
     "unmanagedPods": "unmanaged-pods",
@@ -122,9 +122,9 @@ def _without_warning(
 
 
 def _own_warning(change: _Change) -> str:
-    """The name of the risk that this change may cause, if any."""
+    """The name of the risk that this change of a stage may cause, if any."""
     is_short = isinstance(change.now, int) and change.now < SHORT_SECONDS and not change.of_hook
-    if change.field == "timeoutSeconds" and not is_short:
+    if not change.part or (change.field == "timeoutSeconds" and not is_short):
         return ""
     return _OWN_WARNINGS.get(change.field, "")
 

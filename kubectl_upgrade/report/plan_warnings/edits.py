@@ -23,8 +23,8 @@ from kubectl_upgrade.report.plan_warnings.safeguards import removed_step
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.etcd import BackupEtcd
 
-# madeBy has no effect, each waiver and each name in mayLose is a warning anyway, and `edited_choices` covers the others
-_NOT_FACTS = {"madeBy", "waivers", "mayLose", "stages", CHECKSUMS, *PLAN_OPTIONS}
+# madeBy has no effect, each waiver is a warning anyway, and `edited_choices` covers the others
+_NOT_FACTS = {"madeBy", "waivers", "stages", CHECKSUMS, *PLAN_OPTIONS}
 _OF_NODES = {"pools", "controlPlanes"}
 # these have the first nodes of a pool, so they keep their number of targets when others are removed
 _OF_CANARIES = {"canary", "soakSeconds", "pause"}
