@@ -28,7 +28,9 @@ class RunLosses:
 def losses_of(plan: Plan, past: JournalState) -> RunLosses:
     """According to this client's journal."""
     data, expected = list(past.losses), plan.applications and plan.applications.data
-    named = {*plan.may_lose, *((*expected.accepted, *expected.scratch) if expected else ())}
+    named = set(plan.may_lose)
+    if expected:
+        named.update(expected.accepted, expected.scratch)
     earlier = sorted(named - {lost.name for lost in data}) if past.shared else []
     return RunLosses(data, earlier, past.losses.changed_images)
 
