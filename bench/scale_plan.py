@@ -12,6 +12,7 @@ from bench.figures import MIB, Usage, exit_on_sigterm, log, print_figure, run_me
 from bench.scale.control_plane import KWOK_LOG, ControlPlane, build, run_control_plane
 from bench.scale.fill import fill
 from bench.scale.plan_once import FROM
+from bench.upgrade.commits import REPOSITORY, source_of
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS, NODES, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
@@ -37,7 +38,9 @@ def main(words: Sequence[str] = ()) -> None:
     """Fill a cluster, then time `kubectl get -o json`, `kubectl get --raw` and `plan` in turn."""
     args = _parser().parse_args(words)
     place = Place.default()
-    programs = build(Cache(place.cache, Timings(place.timings)), _VERSION)
+    cache = Cache(place.cache, Timings(place.timings))
+    programs = build(cache, _VERSION)
+    other = source_of(args.commit, cache) if args.commit else None
     log(f"{programs.versions}")
     workers = args.nodes - _CONTROL_PLANES
     pods_per_worker = (args.pods - _OTHER_PODS - _DAEMONS_PER_NODE * args.nodes) // workers
@@ -45,7 +48,7 @@ def main(words: Sequence[str] = ()) -> None:
         fill(control_plane, _add_budgets(sample(_CONTROL_PLANES, workers, FROM, pods_per_worker=pods_per_worker)))
         until("all pods run", 1800, lambda: _pending_pods(control_plane), every=5)
         until("kwok is idle", 1800, lambda: _kwok_busy(Path(scratch) / KWOK_LOG), every=5)
-        _compare(control_plane, Path(scratch), args.rounds)
+        _compare(control_plane, Path(scratch), args.rounds, other)
 
 
 def _add_budgets(model: ModelCluster) -> ModelCluster:
@@ -58,15 +61,17 @@ def _add_budgets(model: ModelCluster) -> ModelCluster:
     return model
 
 
-def _compare(control_plane: ControlPlane, folder: Path, rounds: int) -> None:
-    plans, jsons, raws = [], [], []
+def _compare(control_plane: ControlPlane, folder: Path, rounds: int, other: Path | None) -> None:
+    """`other`: the source of another commit, whose `plan` is timed in the same rounds."""
+    plans, others, jsons, raws = [], [], [], []
     file = folder / "plan.yaml"
     queries = (["nodes", "-o=json"], ["pods", "-A", "-o=json"], ["pdb", "-A", "-o=json"])
     for _ in range(rounds):
         jsons.append(_kubectl(control_plane, *queries))
         raws.append(_kubectl(control_plane, *(["--raw", path] for path in (NODES, PODS, BUDGETS))))
-        argv = [sys.executable, "-m", "bench.scale.plan_once", str(control_plane.kubeconfig)]
-        plans.append(run_measured(argv, file))
+        if other:
+            others.append(_plan(control_plane, other, file))
+        plans.append(_plan(control_plane, REPOSITORY, file))
     ours, json_, raw = (statistics.median(e.seconds for e in taken) for taken in (plans, jsons, raws))
     print_figure("plan-to-kubectl-json", ours / json_, "ratio", "<= 0.5")
     print_figure("plan-to-kubectl-raw", ours / raw, "ratio", "<= 2")
@@ -77,6 +82,16 @@ def _compare(control_plane: ControlPlane, folder: Path, rounds: int) -> None:
     print_figure("plan-memory", max(e.mib for e in plans), "MiB", "<= 300")
     print_figure("kubectl-json-memory", max(e.mib for e in jsons), "MiB", "")
     print_figure("plan-size", file.stat().st_size / MIB, "MiB", "<= 2")
+    if others:
+        theirs = statistics.median(e.seconds for e in others)
+        print_figure("other-commit-seconds", theirs, "s", "")
+        print_figure("other-commit-cpu-seconds", statistics.median(e.cpu_seconds for e in others), "s", "")
+        print_figure("plan-to-other-commit", ours / theirs, "ratio", "<= 1.1")
+
+
+def _plan(control_plane: ControlPlane, source: Path, file: Path) -> Usage:
+    argv = [sys.executable, "-P", "-m", "bench.scale.plan_once", str(control_plane.kubeconfig)]
+    return run_measured(argv, file, env={"PYTHONPATH": f"{source}:{REPOSITORY}"})
 
 
 def _kubectl(control_plane: ControlPlane, *queries: Sequence[str]) -> Usage:
@@ -106,6 +121,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--nodes", type=int, default=5000)
     parser.add_argument("--pods", type=int, default=50_000)
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--commit", help="also time `plan` of this commit")
     return parser
 
 

@@ -1,6 +1,8 @@
 """Applications keep their data on a worker without being tied to it. The operator follows the plan's advice."""
 
+import os
 import re
+import subprocess
 import sys
 
 import pytest
@@ -8,6 +10,7 @@ import pytest
 from tests.e2e.support.clusters import DOWNLOADED_HOP, new_cluster
 from tests.e2e.support.nodes import kubelet_versions
 from tests.e2e.support.operator import WAIVER, Operator
+from tests.lab import conda_forge
 from tests.lab.add_ons.images import push_busybox
 from tests.lab.until import until
 from tests.support.output import lines_with
@@ -31,7 +34,9 @@ VOLUMES = {
 
 
 def as_administrator(lab, command):
-    return lab.run("cp1", f"export KUBECONFIG=/etc/kubernetes/admin.conf; {command}", limit=300).out
+    """Type a command into a shell on the operator's machine."""
+    path = f"{conda_forge.download(lab.cache, lab.spec.version)}:{os.defpath}"
+    subprocess.run(["sh", "-c", command], env={"PATH": path, "KUBECONFIG": lab.kubeconfig}, check=True, timeout=300)
 
 
 def deploy(lab):
@@ -92,7 +97,7 @@ def test_the_advice_of_a_blocked_plan_keeps_the_data(tmp_path):
 
         blocked = operator.run("plan", "--to", target, *WAIVER, code=4).stderr
         assert [len(lines_with(blocked, "BLOCKS", f"default/{name} ")) for name in VOLUMES] == [1, 1, 1]
-        commands = re.findall(r"`(kubectl (?:-n \S+ )?patch [^`]+)`", blocked)
+        commands = re.findall(r"`(kubectl [^`]* patch [^`]+)`", blocked)
         assert len(commands) == 2
         for command in commands:
             as_administrator(lab, command)
