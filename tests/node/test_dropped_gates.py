@@ -49,6 +49,7 @@ def test_the_new_kubelet_starts_only_without_the_gate(worker, objects, place):
         kept = ("kubelet/featureGates",)
     else:
         objects[place]["data"]["kubelet"] += gates
+        worker.write(CONFIG, KUBELET + gates)
     assert worker.act("keep-settings", *kept, f"drop={GONE}=false").code == 0
     refused = worker.act("try-kubelet", NEW, "none")
     assert (refused.code, GONE in refused.text) == (1, True), refused.text
@@ -57,7 +58,7 @@ def test_the_new_kubelet_starts_only_without_the_gate(worker, objects, place):
     assert Tag.TRIED.texts(tried.text.splitlines()), tried.text
     shown = compare(tried.text, Version.parse(NEW), Machine("w1", "192.0.2.1")).differences
     signs = [line[0] for lines in shown.values() for line in lines if GONE in line]
-    assert signs == ([] if place == "kubelet-config" else ["-"]), shown
+    assert signs == ["-"], shown
     if place != "kubelet-config":
         worker.must(f"{ACTION}; {COPY}")
         written = worker.file(f"{KEEP}/next{place}").read_text()

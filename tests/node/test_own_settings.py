@@ -63,7 +63,7 @@ def test_fields_of_a_kubelet_are_kept(bare):
     """kubeadm gets them as a patch. One that the file does not have is taken away."""
     bare.write(CONFIG, "kind: K\nevictionHard:\n  a: b\nclusterDNS:\n- 10.0.0.1\nmaxPods: 200\n")
     done = bare.act("keep-settings", "kubelet/evictionHard", "kubelet/clusterDNS", "kubelet/resolvConf")
-    assert (done.code, done.text.partition(":")[0]) == (0, "recorded")
+    assert (done.code, done.text.splitlines()[-1].partition(":")[0]) == (0, "recorded")
     assert bare.file(f"{KEEP}/kept-kubelet.yaml").read_text() == (
         'evictionHard: {"a": "b"}\nclusterDNS: ["10.0.0.1"]\nresolvConf: null\n'
     )
@@ -77,8 +77,8 @@ def test_fields_to_keep_join_the_patches_of_a_node(bare, own):
         bare.write(f"/etc/kubernetes/patches/{name}", "[]\n")
     bare.write(f"{KEEP}/kept-kubelet.yaml", "maxPods: 200\n")
     found = bare.must(
-        f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; . $lib/action.sh; . $lib/kept-settings.sh; find_patches standard; "
-        "cd $all_patches; find . -type f"
+        f"UPGRADE_CP_KEEP={KEEP} lib=/srv/lib; . $lib/action.sh; . $lib/kept-settings.sh; "
+        "find_patches standard >/dev/null; cd $all_patches; find . -type f"
     )
     assert sorted(found.split()) == sorted(
         ["./zz-kept/kubeletconfiguration+merge.yaml", *(f"./{name}" for name in own)]

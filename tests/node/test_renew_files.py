@@ -53,7 +53,6 @@ def test_a_worker_whose_settings_stay_is_not_restarted(worker: Machine) -> None:
     worker.program("kubeadm", KUBEADM.replace("echo 'maxPods: 200'", "printf ''"))
     done = worker.act("renew-files", "none", "kubelet")
     assert done.code == 0
-    assert len(done.text.splitlines()) == 1
     assert lines_with(done.text, "every file", "up to date"), done.text
     assert not worker.file("/calls").exists()
 

@@ -61,14 +61,18 @@ BEFORE, AFTER = (f"v{OLD}", False, False), (f"v{NEW}", True, True)
 
 
 def test_a_prepared_worker_is_as_before_until_its_kubelet_is_replaced(worker: Machine) -> None:
+    worker.program("curl", CURL_OF_MAP)
+    worker.write("/map", json.dumps({"data": {"kubelet": worker.file(SETTINGS).read_text()}}))
     done = _prepare(worker, "SystemVerification")
     assert done.code == 0, done.text
     assert worker.must("cat /kubeadm-calls") == "upgrade node --ignore-preflight-errors=SystemVerification\n"
     assert _state(worker) == BEFORE
     assert not worker.file("/calls").exists(), "nothing was restarted"
+    previous = worker.file(SETTINGS).read_text()
     done = _replace(worker)
     assert done.code == 0, done.text
     assert _state(worker) == AFTER
+    assert worker.file(f"{SETTINGS}.upgrade-cp-backup").read_text() == previous
     assert worker.must("grep -c 'start kubelet' /calls") == "1\n"
     assert worker.must(LEFT) == ""
     assert _replace(worker).code == 0, "a second time changes nothing"
@@ -212,8 +216,9 @@ PATCH = "/etc/kubernetes/patches/kubeletconfiguration.yaml"
         (f"echo 'maxPods: 9' >{PATCH}", 2),
         (f"rm {PATCH}", 2),
         (f"sed -i s/10.0.0.1/10.0.0.2/ {FLAGS}", 2),
+        (f"echo 'maxPods: 9' >>{SETTINGS}", 2),
     ],
-    ids=["nothing", "no answer of the API", "kubelet-config", "a patch", "a deleted patch", "flags"],
+    ids=["nothing", "no answer of the API", "kubelet-config", "a patch", "a deleted patch", "flags", "config.yaml"],
 )
 def test_a_worker_is_prepared_anew_if_its_settings_have_changed_since(worker: Machine, change: str, calls: int) -> None:
     worker.program("curl", CURL_OF_MAP)

@@ -229,6 +229,7 @@ def upgraded(node):
         tar -cf kubernetes.tar -C / etc/kubernetes var/lib/kubelet && sha256sum kubernetes.tar >SHA256SUMS""")
     node.generate("kube-apiserver", NEW, root="")
     node.machine.write(KUBELET_CONFIG, "maxPods: 2")
+    node.machine.write(f"{KEEP}/kubelet-baseline", "shared maxPods: 2\n")  # so it is no manual edit
     node.machine.write(CERTIFICATE, "renewed")
     return node
 
@@ -240,6 +241,14 @@ def test_a_rollback_restores_manifests_and_settings_but_no_certificates(upgraded
     assert upgraded.read(KUBELET_CONFIG) == "maxPods: 1"
     assert upgraded.read(CERTIFICATE) == "renewed"
     assert upgraded.calls == ["stop kubelet", "stop kube-apiserver", "start kubelet", f"install {OLD[1:]} back"]
+
+
+def test_a_rollback_keeps_a_later_edit_and_a_copy_of_the_file(upgraded):
+    upgraded.machine.write(KUBELET_CONFIG, "maxPods: 3")
+    done = upgraded.act("restore-control-plane", BACKUP, OLD, "apt")
+    assert done.code == 0, done.text
+    assert upgraded.read(KUBELET_CONFIG) == "maxPods: 3\n"
+    assert upgraded.read(f"{KUBELET_CONFIG}.upgrade-cp-backup") == "maxPods: 3"
 
 
 def test_a_rollback_refuses_a_damaged_backup(upgraded):

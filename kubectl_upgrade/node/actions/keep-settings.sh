@@ -1,10 +1,11 @@
 #!/bin/sh
 # Record the values of SETTINGs that kubeadm would overwrite: kubelet/maxPods, kube-apiserver/--v, services/kube-dns/spec.type, or
 # daemonsets/kube-proxy/absent. Actions that run kubeadm on this node in this run preserve them. Those after `lost=` may be
-# overwritten. Feature gates after `drop=` (NodeSwap=true) are left out of the new files. Nothing on the node changes.
+# overwritten, and fields of config.yaml after `regenerate=` get kubeadm's values. Feature gates after `drop=` (NodeSwap=true) are
+# left out of the new files. Nothing on the node changes.
 
 . "${0%/*}/../lib/action.sh"
-include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet dropped-gates
+include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet dropped-gates kubelet-edits
 
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)'
 objects=$objects'|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)'
@@ -24,11 +25,17 @@ umask 077
 kept=
 : >"$lost_names"
 : >"$dropped_gates"
+: >"$regenerated_fields"
 for setting; do
     case $setting in
         drop=*)
             check_argument GATE "$setting" 'drop=[A-Za-z0-9]{1,80}=(true|false)'
             echo "${setting#drop=}" >>"$dropped_gates" || fail_to_write "$dropped_gates"
+            continue
+            ;;
+        regenerate=*)
+            check_argument FIELD "$setting" 'regenerate=kubelet/[A-Za-z0-9][A-Za-z0-9._/-]{0,180}'
+            echo "${setting#*/}" >>"$regenerated_fields" || fail_to_write "$regenerated_fields"
             continue
             ;;
     esac
@@ -46,11 +53,9 @@ for setting; do
     kept="$kept$setting
 "
 done
-fields=$(named kubelet | cut -d / -f 2- | kubelet_fields /var/lib/kubelet/config.yaml) ||
-    fail "cannot read the settings to keep from /var/lib/kubelet/config.yaml, which is missing or uses unsupported YAML syntax" \
-        "rewrite it as plain YAML or JSON, then apply again; nothing was changed"
+fields=$(named kubelet | cut -d / -f 2- | kubelet_fields /var/lib/kubelet/config.yaml) || fail_for_kubelet_syntax
 # shellcheck disable=SC2046 # a list of words
-print_lines "$fields" | json_without_gates $(cat "$dropped_gates") >"$kept_fields" || fail_to_write "$kept_fields"
+print_lines "$fields" | json_without_gates $(cat "$dropped_gates") >"$planned_fields" || fail_to_write "$planned_fields"
 if [ -n "$fields" ]; then
     # A dry run shows early whether kubeadm keeps them. If it fails, the steps that write the file still verify that.
     find_patches none
@@ -72,7 +77,7 @@ printf '%s\n' "$found" | awk '
 ' "$kept_objects.names" - >"$kept_objects" || fail_to_write "$kept_objects"
 # the records have to survive a reboot, after which this action does not run again
 find "$UPGRADE_CP_KEEP" -path "$UPGRADE_CP_KEEP/kept-*" | while read -r file; do flush "$file"; done
-flush "$dropped_gates"
+flush "$dropped_gates" "$regenerated_fields"
 flush "$UPGRADE_CP_KEEP"
 if [ -n "$kept" ] || [ ! -s "$dropped_gates" ]; then
     info "recorded: $(printf %s "$kept" | tr '\n' ' ')"

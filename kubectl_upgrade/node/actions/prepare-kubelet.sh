@@ -18,6 +18,10 @@ version=$1 with_patches=$2 family=$3 ignored=$4
 upgrade_node_copy() {
     restore_runtime_annotation "$version"
     sources=$(kubelet_sources)
+    find_patches "$with_patches"
+    [ -z "$all_patches" ] || set -- "$@" --patches "$all_patches"
+    [ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
+    info "kubeadm $*, on a copy of this node's files"
     begin_node_copy
     run_kubeadm_in_node_copy "$@"
 }
@@ -26,12 +30,7 @@ upgrade_node_copy() {
 echo "$*" | save_state prepare-kubelet || exit 1
 recover_exchange
 find_kubeadm "$version"
-set -- upgrade node
-find_patches "$with_patches"
-[ -z "$all_patches" ] || set -- "$@" --patches "$all_patches"
-[ "$ignored" = none ] || set -- "$@" "--ignore-preflight-errors=$ignored"
-info "kubeadm $*, on a copy of this node's files"
-retry_after_api_outage upgrade_node_copy "$@" ||
+retry_after_api_outage upgrade_node_copy upgrade node ||
     fail "kubeadm exited with code $?" "$fix_error_above; nothing was changed"
 require_kept_fields "$node_copy/var/lib/kubelet/config.yaml" "nothing was changed"
 drop_flag_gates "$node_copy"

@@ -15,7 +15,7 @@ reason=
 if [ "$(cat "$exchange/prepared" 2>/dev/null)" != "$target_version" ]; then
     reason="an earlier attempt was reverted"
 elif sources_changed "$exchange/sources"; then
-    reason="kubelet-config, kubeadm's patches or the kubelet's flags have changed"
+    reason="kubelet-config, kubeadm's patches, config.yaml or the kubelet's flags have changed"
 fi
 if [ -n "$reason" ]; then
     saved_arguments=$(grep "^$target_version " "$UPGRADE_CP_KEEP/prepare-kubelet" 2>/dev/null) ||

@@ -2,10 +2,10 @@
 # Restore this control plane as it was before an upgrade, in one restart: the manifests and the kubelet's settings from BACKUP
 # (1a2b3c4d-v1.37.3), and the kubelet of VERSION (v1.36.3) from the package family FAMILY (apt). With etcd=TAG, etcd gets that image
 # instead of the backup's. If a component does not become ready, the current files are restored.
-# With hold-connections, clients wait for the API server instead of being refused.
+# Later edits of the kubelet's settings are kept. With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart new-kubelet backup-files runtime-annotation
+include one-restart new-kubelet backup-files runtime-annotation restored-kubelet
 
 check_argument VERSION "$2" "v$version_pattern"
 check_argument FAMILY "$3" '[a-z]+'
@@ -17,6 +17,7 @@ done
 
 recover_exchange
 extract_control_plane "$backup" "$pin" 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'
+keep_kubelet_edits "$extracted"
 add_kubelet "$version" "$family" "$extracted"
 replace_files "$extracted" "$version"
 restore_runtime_annotation "$version"

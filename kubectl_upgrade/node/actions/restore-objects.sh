@@ -1,6 +1,6 @@
 #!/bin/sh
 # Restore kubeadm's ConfigMaps and add-ons in the API from BACKUP (1a2b3c4d-v1.37.3). An add-on that was disabled in kubeadm-config
-# is not restored, because the upgrade has not changed it.
+# is not restored, because the upgrade has not changed it. CoreDNS keeps its number of replicas.
 
 . "${0%/*}/../lib/action.sh"
 include saved-objects backup-files yaml
@@ -24,6 +24,17 @@ was_disabled() {
     [ "$(saved_setting "$add_on/disabled")" = true ] && [ "$(saved_setting apiVersion)" != kubeadm.k8s.io/v1beta3 ]
 }
 
+# keep_replicas URL: give `object` the number of replicas that the Deployment has now. An upgrade does not change that either.
+keep_replicas() {
+    local replicas
+    if request_as_admin "$1"; then
+        replicas=$(printf '%s\n' "$answer" | yaml_value - spec/replicas | grep -Ex '[0-9]+') || return 0
+        object=$(printf '%s' "$object" | sed "s/\"spec\":{\"replicas\":[0-9]*/\"spec\":{\"replicas\":$replicas/")
+    elif [ "$code" != 404 ]; then
+        fail "cannot read $name: $(printf '%s' "$answer $code" | one_line 400)" "$fix_apiserver"
+    fi
+}
+
 find_backup "$1"
 extract_backup "./$objects_file"
 await_apiserver
@@ -33,6 +44,7 @@ while read -r path object; do
         info "not restoring $name: kubeadm does not manage it, so the upgrade has not changed it"
         continue
     fi
+    [ "$name" != deployments/coredns ] || keep_replicas "$server$path"
     send PUT "$server$path"
     # 404 alone might mean that the API server does not know the path yet
     case $code:$name:$answer in

@@ -5,11 +5,12 @@
 
 . "${0%/*}/../lib/action.sh"
 include api-outage error-logs find-kubeadm kubelet-config render-kubelet kept-settings kubelet-args yaml dropped-gates kubeadm-flags
+include kubelet-edits
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PATCHES "$2" 'none|standard'
 version=$1
-find_patches "$2"
+with_patches=$2
 rendered=$UPGRADE_CP_KEEP/try-kubelet
 
 # Print the path of the new kubelet: the downloaded one, or the installed one.
@@ -78,6 +79,8 @@ source_of_error() {
     key=$(yaml_json "$config" '' | grep -Eo '"[A-Za-z]{5,}":' | tr -d '":' | ERROR=$1 awk 'index(ENVIRON["ERROR"], $0) { print; exit }')
     if [ "$config" != "$rendered" ]; then
         file="$config on this node"
+    elif [ -n "$key" ] && grep -qw -e "$key" "$kept_fields" && ! grep -qsw -e "$key" /etc/kubernetes/patches/kubeletconfiguration*; then
+        file="$kubeadm_kubelet_config on this node (if you have corrected kubelet-config instead, ${abort_first}plan again)"
     elif [ -n "$key" ]; then
         file=$(grep -ls -e "$key" /etc/kubernetes/patches/kubeletconfiguration*.json /etc/kubernetes/patches/kubeletconfiguration*.yaml |
             head -n 1)
@@ -87,6 +90,7 @@ source_of_error() {
 
 # shellcheck disable=SC2329 # retry_after_api_outage calls it
 render_configuration() {
+    find_patches "$with_patches"
     render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
 }
 

@@ -42,7 +42,11 @@ echo "$*" >>/calls
 [ "$*" != "is-active systemd-resolved" ] || cat /resolved
 """
 ACTION = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; include node-copy render-kubelet; kubeadm=kubeadm"
-COPY = "begin_node_copy; renew_kubelet_settings none; finish_node_copy; cat $node_copy/var/lib/kubelet/config.yaml"
+# prints the new config.yaml, and leaves the other output in /messages
+COPY = (
+    "begin_node_copy; (renew_kubelet_settings none) >/messages || { cat /messages; exit 1; }; finish_node_copy; "
+    "cat $node_copy/var/lib/kubelet/config.yaml"
+)
 
 
 class Api(BaseHTTPRequestHandler):
@@ -83,6 +87,7 @@ def objects(control_plane):
 def node(control_plane, objects):
     """A node whose ConfigMap kubelet-config has no resolvConf, as after `kubeadm init` of v1.37.1 and later."""
     control_plane.must(f"{CERTIFICATES}readlink /proc/self/ns/pid >/pid-namespace")
+    control_plane.must("rm /usr/local/bin/curl")
     control_plane.program("systemctl", SYSTEMCTL)
     control_plane.write("/var/lib/kubelet/config.yaml", KUBELET)
     control_plane.write("/var/lib/kubelet/instance-config.yaml", f"{KUBELET}containerRuntimeEndpoint: {SOCKET}\n")

@@ -31,4 +31,4 @@ JOURNAL = """\
 echo 'E1221 08:15:32.294011 3502 run.go:72] "command failed" err="failed to run Kubelet: nonsense"'
 echo 'I1221 08:15:42.693874 4040 watchdog_linux.go:137] "Systemd watchdog is not enabled or the interval is invalid"'
 """
-LEFT = "find /etc /usr/local /var/lib/kubelet -name '*upgrade-cp*'"
+LEFT = "find /etc /usr/local /var/lib/kubelet -name '*upgrade-cp*' ! -name config.yaml.upgrade-cp-backup"

@@ -33,7 +33,7 @@ control_plane_sources() {
     server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf "$server$config_maps/kubeadm-config" || return
     printf '%s\n' "$answer" | sha256sum
     kubelet_sources
-    find -L "$manifests" "$(certificates_directory)" /etc/kubernetes/*.conf /var/lib/kubelet/config.yaml \
+    find -L "$manifests" "$(certificates_directory)" /etc/kubernetes/*.conf \
         -type f ! -name '.upgrade-cp-*' -exec sha256sum {} + 2>/dev/null | sort | sha256sum
     stat -L -c '%i %Z' "$(kubelet_binary)"
     proxy_variables | sha256sum

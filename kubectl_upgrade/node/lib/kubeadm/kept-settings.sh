@@ -1,22 +1,12 @@
-# Preserve the settings of the kubelet and of API objects that keep-settings has recorded in this run.
+# Preserve the settings of the kubelet and of API objects that keep-settings has recorded in this run, and other edits of config.yaml.
 
-include saved-objects kubeadm-objects yaml
+include saved-objects kubeadm-objects kubelet-edits yaml
 
 # lines of compare_objects
 kept_objects=$UPGRADE_CP_KEEP/kept-objects
-kept_fields=$UPGRADE_CP_KEEP/kept-kubelet.yaml
 # the names of settings that the plan lets kubeadm overwrite
 # shellcheck disable=SC2034 # keep-settings and the trial use it
 lost_names=$UPGRADE_CP_KEEP/lost-settings
-
-# kubelet_fields FILE: print the fields of this config.yaml that are named on stdin, one per line. A missing field becomes `null`.
-# Returns 1 if the file cannot be read.
-kubelet_fields() {
-    local name json
-    while read -r name; do
-        json=$(yaml_json "$1" "$name") && printf '%s: %s\n' "$name" "$json" || return 1
-    done
-}
 
 # require_kept_fields FILE OUTCOME: fail the action unless the config.yaml that kubeadm has written has the recorded fields.
 require_kept_fields() {
@@ -33,6 +23,7 @@ require_kept_fields() {
 find_patches() {
     all_patches=
     [ "$1" = none ] || all_patches=/etc/kubernetes/patches
+    find_kubelet_edits
     # the first document removes the fields, so that a map does not gain the keys that it has in kubelet-config
     [ ! -s "$kept_fields" ] ||
         add_patch kubeletconfiguration "$(yaml_keys "$kept_fields" | sed 's/$/: null/' && echo --- && cat "$kept_fields")"

@@ -4,14 +4,14 @@ include files kubelet-args systemd-files yaml dropped-gates
 
 flags_file=/var/lib/kubelet/kubeadm-flags.env
 
-# _kubeadm_flags FILE: print its flags like as_flags.
-_kubeadm_flags() {
+# kubeadm_flags FILE: print its flags like as_flags.
+kubeadm_flags() {
     printf '%s\n' "EnvironmentFile=$1" "ExecStart=kubelet \$KUBELET_KUBEADM_ARGS" | parse_unit | as_flags
 }
 
 # has_flag NAME
 has_flag() {
-    _kubeadm_flags "$flags_file" | cut -f 1 | grep -Fxq -e "$1"
+    kubeadm_flags "$flags_file" | cut -f 1 | grep -Fxq -e "$1"
 }
 
 # edit_flags FILE VARIABLE REMOVED ADDED: replace an environment file with the output of with_flags, or fail the action.
@@ -21,9 +21,9 @@ edit_flags() {
     replace_file "$1" with_flags "$@"
 }
 
-# _plain_flags FILE: print NAME=VALUE for each flag that kubeadm can read. Of a repeated flag, print the last.
-_plain_flags() {
-    _kubeadm_flags "$1" | awk -F '\t' '
+# plain_flags FILE: print NAME=VALUE for each flag that kubeadm can read. Of a repeated flag, print the last.
+plain_flags() {
+    kubeadm_flags "$1" | awk -F '\t' '
         { name[NR] = $1; flag[NR] = $1 "=" $2; last[$1] = NR }
         END { for (n = 1; n <= NR; n++) if (last[name[n]] == n && flag[n] !~ /[ "\047\\`$]/) print flag[n] }'
 }
@@ -35,7 +35,7 @@ _plain_flags() {
 with_plain_flags() {
     local file="$1$flags_file" runner="$2" plain="$UPGRADE_CP_KEEP/plain-flags.env" before after plain_line code
     shift 2
-    before=$(_plain_flags "$file")
+    before=$(plain_flags "$file")
     plain_line="KUBELET_KUBEADM_ARGS=\"$(print_lines "$before" | sed 's/^/--/' | paste -s -d ' ')\""
     if [ ! -f "$file" ] || [ "$(cat "$file")" = "$plain_line" ]; then
         "$runner" "$@"
@@ -47,7 +47,7 @@ with_plain_flags() {
     code=$?
     # an empty file means that kubeadm could not write it
     [ -s "$plain" ] || return "$code"
-    after=$(_plain_flags "$plain")
+    after=$(plain_flags "$plain")
     set -- "$(print_lines "$before" | grep -Fxv -e "$after" | cut -d = -f 1)" \
         "$(print_lines "$after" | grep -Fxv -e "$before" | sed 's/^/--/')"
     [ -z "$1$2" ] || edit_flags "$file" KUBELET_KUBEADM_ARGS "$1" "$2"
@@ -56,7 +56,7 @@ with_plain_flags() {
 
 # kubeadm_flag_gates FILE: print the values of all its flags --feature-gates as one.
 kubeadm_flag_gates() {
-    _kubeadm_flags "$1" | awk -F '\t' '$1 == "feature-gates" { print $2 }' | paste -s -d ,
+    kubeadm_flags "$1" | awk -F '\t' '$1 == "feature-gates" { print $2 }' | paste -s -d ,
 }
 
 # drop_flag_gates ROOT: remove the dropped feature gates from the file. ROOT is empty, or the copy of the node.

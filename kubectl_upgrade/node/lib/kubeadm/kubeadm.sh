@@ -2,6 +2,7 @@
 
 include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings sandbox-image
 include kept-manifests kubeadm-health-check kubeadm-copies etcd-quorum exchange-undo virtual-ip-move kubeadm-flags restored-pods
+include kubelet-backup
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
@@ -26,6 +27,9 @@ kubeadm_upgrade() {
         set -- "$@" "--skip-phases=$skipped"
     fi
     info "kubeadm upgrade $*"
+    if [ "${2-}" != phase ]; then
+        back_up_kubelet_config || fail_to_write "$kubelet_config_backup"
+    fi
     record_mounted_credentials
     _before_restart "$restarted"
     # if kubeadm fails, the hashes of an earlier call are out of date

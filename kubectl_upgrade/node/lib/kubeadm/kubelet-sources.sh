@@ -2,15 +2,21 @@
 
 include kubeconfig
 
-# Print a hash of this node's inputs, and the resourceVersion of kubelet-config if the API answers.
-kubelet_sources() {
+# Print the ConfigMap kubelet-config as JSON, or an error.
+kubelet_config_map() {
     local conf=/etc/kubernetes/kubelet.conf
-    find -L /etc/kubernetes/patches /var/lib/kubelet/kubeadm-flags.env -type f -exec sha256sum {} + 2>/dev/null | sort | sha256sum
     if lacks_client_certificate "$conf"; then
         kubectl_as_kubelet get "--raw=$config_maps/kubelet-config"
     else
         curl_as "$conf" --max-time "$((5 * SLOWNESS))" "$(kubeconfig_value "$conf" server)$config_maps/kubelet-config"
-    fi | sed -n 's/.*"resourceVersion": *"\([^"]*\)".*/kubelet-config \1/p'
+    fi
+}
+
+# Print a hash of this node's inputs, and the resourceVersion of kubelet-config if the API answers.
+kubelet_sources() {
+    find -L /etc/kubernetes/patches /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env \
+        -type f -exec sha256sum {} + 2>/dev/null | sort | sha256sum
+    kubelet_config_map | sed -n 's/.*"resourceVersion": *"\([^"]*\)".*/kubelet-config \1/p'
 }
 
 # sources_changed FILE: do the inputs differ from those recorded there?

@@ -15,6 +15,7 @@
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
 include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers sandbox-image
+include kubelet-args kubelet-backup
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -81,6 +82,9 @@ _restart_with_new_files() {
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     has_sandbox_image || _abandon "$why" "$fix"
     _protect_etcd_data
+    if exchanged_paths | grep -Fxq -e "$(readlink -m "$kubeadm_kubelet_config")"; then
+        back_up_kubelet_config || _abandon "cannot write $kubelet_config_backup" "$fix_disk_space"
+    fi
 
     # Note what has to be dealt with afterwards: credentials that pods have mounted, leader Leases, and mounted volumes.
     record_mounted_credentials
