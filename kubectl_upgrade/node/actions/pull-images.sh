@@ -5,7 +5,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include container-runtime containerd-settings find-kubeadm free-space registry registry-logins require-space sandbox-image unused-images
-include write-sizes
+include kubelet-edits write-sizes
 
 repository='[a-z0-9]([a-z0-9._/:-]{0,198}[a-z0-9])?'
 tag='[A-Za-z0-9_][A-Za-z0-9._-]{0,127}'
@@ -27,6 +27,9 @@ for pin; do
         proxy=disabled) proxy_fields='disabled: true' ;;
     esac
 done
+
+# This is the one action that every upgrade and rollback runs on each node before kubelet-config changes. A failure is retried later.
+record_kubelet_baseline 2>/dev/null
 
 config=$UPGRADE_CP_KEEP/images.yaml
 pull_log=$UPGRADE_CP_KEEP/pull.out
