@@ -5,13 +5,14 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.removed import refused_flags
-from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered
+from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered, without_gates
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import KEPT, manifest_setting
+from kubectl_upgrade.model.kept_settings import KEPT, is_other_repository, manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION
-from kubectl_upgrade.model.names import MANIFESTS_FOLDER
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules.gates import permanent_gates
 from kubectl_upgrade.rules.replacements import replaced_flags
 from kubectl_upgrade.rules.successors import ALL_VERSIONS, successors
 
@@ -24,6 +25,8 @@ class ManifestEdits(NamedTuple):
     overwritten: tuple[Difference, ...]
     replaced: dict[str, str]
     """flag that kubeadm would add → the kept flag that has replaced it; its removal is in `kept`"""
+    conflicts: tuple[Difference, ...]
+    """those of `overwritten` whose value in the manifest could be kept, so that the operator has to choose"""
 
 
 def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
@@ -43,7 +46,7 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
     """Sort the differences on one control plane into those that are kept and those that are overwritten.
 
     A difference is kept, unless
-    - kubeadm-config or a newer patch sets the same setting, which means that the operator wants it rolled out;
+    - kubeadm-config or a newer patch sets the same setting, which is a conflict if the manifest has a value;
     - the target would not start with it;
     - it may be kubeadm's own change, because the installed kubeadm has a different minor version than the manifests.
 
@@ -54,7 +57,8 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
         return
     for component, all_differences in sorted(rendered.differences.items()):
         differences = [difference for difference in all_differences if _is_reported(difference, rendered)]
-        unwanted = _configured(facts, component) | _unusable_flags(facts, host, component, target)
+        configured, unusable = _configured(facts, component), _unusable_flags(facts, host, component, target)
+        unwanted = configured | unusable
         only_additions = component in rendered.newer_patches or not rendered.same_minor
         is_script = any(edit.what in {"command", "words"} for edit in differences)
         kept = tuple(
@@ -69,7 +73,35 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
         kept = tuple(edit for edit in kept if edit.what not in outdated)
         replaced = _replaced_by_edits(host, component, all_differences, kept)
         kept += tuple(edit for edit in all_differences if edit.what in replaced and edit not in kept)
-        yield ManifestEdits(component, kept, tuple(edit for edit in differences if edit not in kept), replaced)
+        overwritten = tuple(edit for edit in differences if edit not in kept)
+        conflicts = tuple(
+            edit
+            for edit in overwritten
+            if edit.what not in unusable | outdated
+            and (rendered.same_minor or edit.what in configured)
+            and _loses_value(edit, component, target)
+            and not (edit.what == "image" and _has_new_repository(facts, rendered, component))
+        )
+        yield ManifestEdits(component, kept, overwritten, replaced, conflicts)
+
+
+def _has_new_repository(facts: Facts, rendered: Rendered, component: str) -> bool:
+    """Whether kubeadm-config has moved the images of future versions to another registry, as far as that shows."""
+    if component == "etcd" and facts.kubeadm_config.etcd_image_repository != "none":
+        return True
+    return all(any(map(is_other_repository, rendered.differences.get(name, ()))) for name in CONTROL_PLANE_COMPONENTS)
+
+
+def _loses_value(edit: Difference, component: str, target: Version) -> bool:
+    """Whether the manifest has a value other than those that upgrades themselves change, or leave behind if aborted."""
+    if edit.now is None or edit.what == f"--{EMULATED_VERSION}":
+        return False
+    if edit.what == "image":
+        return is_other_repository(edit)
+    if edit.what == "--feature-gates" and edit.now:
+        dropped = {gate.gate for gate in permanent_gates(component, Version(0, 0, 0), target)}
+        return without_gates(edit.now, dropped) != without_gates(edit.later or "", dropped)
+    return True
 
 
 def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept: Sequence[Difference]) -> set[str]:

@@ -2,16 +2,17 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
 from kubectl_upgrade.checks.manifest_edits import manifest_edits
 from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
+from kubectl_upgrade.model.kept_settings import manifest_setting
 from kubectl_upgrade.model.kubeadm_config import SECTIONS, KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLDER
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
-from kubectl_upgrade.model.versions import Version
 
 _GATE = "PreventStaticPodAPIReferences"
 _REFUSED_SINCE, _GATE_REMOVED = 34, 37
@@ -131,6 +132,7 @@ _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
     reads=("kubeadm_config", "nodes"),
     on_nodes=("rendered", "flags"),
     only_upgrades=True,
+    waiver_destroys=True,
 )
 def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """An upgrade does not lose manual edits of static pod manifests.
@@ -140,8 +142,9 @@ def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Findi
     (https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-reconfigure/). This check therefore has kubeadm
     render the manifests of the running version in a dry run, and compares them. A plan keeps the differences
     (`keep-settings`), except for images, settings that kubeadm-config or a newer patch sets explicitly, and flags that
-    would keep the target version from starting. Values that may be secrets are not shown. If the manifests cannot be
-    compared, the check blocks.
+    would keep the target version from starting. If a manifest's value conflicts with the one in kubeadm-config or in a
+    patch, the check blocks until you choose one. It also blocks if the manifests cannot be compared. Values that may be
+    secrets are not shown.
     """
     if not context.restarts_control_planes:
         return
@@ -150,13 +153,14 @@ def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Findi
         host = facts.hosts.get(node.name)
         if not isinstance(host, HostFacts) or host.rendered == NOT_ASKED:
             continue  # nodes-reachable reports it; `apply` only accepts the manifests that were compared
-        for finding in _manifest_findings(facts, host, context.target):
+        for finding in _manifest_findings(facts, host, context):
             alike[finding].append(node.name)
     for shared, nodes in alike.items():
-        yield finding_on(nodes, shared.level, shared.message, shared.fix, shared.diff)
+        losses = tuple(f"{node}: {loss}" for node in nodes for loss in shared.losses)
+        yield replace(finding_on(nodes, shared.level, shared.message, shared.fix, shared.diff), losses=losses)
 
 
-def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterator[Finding]:
+def _manifest_findings(facts: Facts, host: HostFacts, context: CheckContext) -> Iterator[Finding]:
     rendered = host.rendered
     if isinstance(rendered, Unknown) or rendered.skipped:
         why = rendered.reason if isinstance(rendered, Unknown) else rendered.skipped
@@ -166,9 +170,9 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
         )
         repair = "fix that" if isinstance(rendered, Unknown) else _install_matching_kubeadm(rendered)
         fix = f"{repair} and plan again, or compare the manifests manually and waive this check"
-        yield Finding(Level.BLOCKER, message, fix=fix)
+        yield Finding(Level.BLOCKER, message, fix=fix, losses=("uncompared manifests",))
         return
-    for component, kept, overwritten, replaced in manifest_edits(facts, host, target):
+    for component, kept, overwritten, replaced, conflicts in manifest_edits(facts, host, context.target):
         for successor in sorted(set(replaced.values())):
             flags = ", ".join(flag for flag in replaced if replaced[flag] == successor)
             yield Finding(
@@ -184,13 +188,21 @@ def _manifest_findings(facts: Facts, host: HostFacts, target: Version) -> Iterat
                 fix=f"to apply them to new control planes too, {_where_to_add(component, kept)}",
                 diff=diff_of(kept),
             )
-        if overwritten:
+        if conflicts:
+            yield Finding(
+                Level.BLOCKER,
+                f"{component}.yaml has values that conflict with kubeadm's configuration, and the upgrade would "
+                "overwrite them",
+                fix=_how_to_choose(component, conflicts, facts.kubeadm_config),
+                diff=diff_of(conflicts),
+                losses=tuple(manifest_setting(component, edit.what) for edit in conflicts),
+            )
+        if others := [edit for edit in overwritten if edit not in conflicts]:
             yield Finding(
                 Level.WARN,
                 f"the upgrade overwrites these settings in {component}.yaml",
-                fix=_how_to_keep(component, overwritten, facts.kubeadm_config, rendered)
-                + _new_combination(kept, overwritten),
-                diff=diff_of(overwritten),
+                fix=_how_to_keep(component, rendered) + _new_combination(kept, others),
+                diff=diff_of(others),
             )
 
 
@@ -227,27 +239,34 @@ def _new_combination(kept: Sequence[Difference], overwritten: Sequence[Differenc
     return f"; if {' or '.join(manual)} has replaced {' or '.join(added)}, remove the latter from extraArgs"
 
 
-def _how_to_keep(component: str, differences: Sequence[Difference], config: KubeadmConfig, rendered: Rendered) -> str:
-    """kubeadm-config applies to all control planes, so one node's value does not belong there."""
+def _how_to_keep(component: str, rendered: Rendered) -> str:
     if not rendered.same_minor:
         return (
             f"some of these may be changes made by kubeadm {rendered.kubeadm} itself; to keep the others, install "
             f"kubeadm {rendered.manifests or rendered.cluster} on the node and plan again"
         )
+    return (
+        f"add the settings that you want to keep to kubeadm-config ({_EDIT}: {SECTIONS[component]}) or "
+        "/etc/kubernetes/patches"
+    )
+
+
+def _how_to_choose(component: str, conflicts: Sequence[Difference], config: KubeadmConfig) -> str:
+    """kubeadm-config applies to all control planes, so one node's value does not belong there."""
     section = SECTIONS[component]
     given = {f"--{flag}" for setting in config.given if setting.component == component for flag in setting.flags}
-    shared = [difference.what for difference in differences if difference.what in given and difference.now is not None]
-    fixes = []
+    shared = [conflict.what for conflict in conflicts if conflict.what in given]
+    ways = []
     if shared:
-        fixes.append(
-            f"{section}.extraArgs in kubeadm-config sets the same {', '.join(shared)} on every control plane: remove "
-            "it there to keep each node's own value"
+        ways.append(
+            f"change {', '.join(shared)} in {section}.extraArgs, or remove it there if each node has its own value"
         )
-    if len(shared) < len(differences):
-        fixes.append(
-            f"add the settings that you want to keep to kubeadm-config ({_EDIT}: {section}) or /etc/kubernetes/patches"
-        )
-    return "; ".join(fixes)
+    if len(shared) < len(conflicts):
+        ways.append(f"set {'the others' if shared else 'them'} in kubeadm-config or /etc/kubernetes/patches")
+    return (
+        f"to keep the manifest's values, {', and '.join(ways)}: {_EDIT}; to use kubeadm's values, roll them out first "
+        "with `kubectl upgrade-cp plan --reconfigure`, or waive this check"
+    )
 
 
 @Check(

@@ -5,9 +5,9 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.configuration import Settings, without_gates
+from kubectl_upgrade.model.configuration import Difference, Settings, without_gates
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import manifest_setting
+from kubectl_upgrade.model.kept_settings import WORKLOADS, changed_objects, is_somebodys, manifest_setting
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -19,6 +19,8 @@ _PROXY = "kube-proxy"
 # ConfigMap → the setting of kubeadm-config with which neither an upgrade nor its rollback changes it
 _DISABLED_BY = {"coredns": "dns.disabled", _PROXY: "proxy.disabled"}
 _JSON_STRING = re.compile(r'"(\\.|[^"\\])*"')
+# a plan stores each loss in one line, and the path of a setting in a ConfigMap can be of any length
+_LONGEST_LOSS = 500
 _ENCRYPTION = "encryption-provider-config"
 _DECRYPT = "https://kubernetes.io/docs/tasks/administer-cluster/decrypt-data/"
 _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-reconfigure/"
@@ -26,17 +28,19 @@ _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kube
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
-    reads=("nodes", "kube_proxy", "config_maps"),
-    on_nodes=("rendered", "saved_config_maps"),
+    reads=("nodes", "kube_proxy", "config_maps", "kubeadm_config", "add_ons"),
+    on_nodes=("rendered", "saved_config_maps", "kubeadm", "kubeadm_objects"),
     only_rollbacks=True,
+    waiver_destroys=True,
 )
 def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """kubeadm's ConfigMaps and the static pod manifests have not changed since the upgrade that is being rolled back.
+    """kubeadm's ConfigMaps, its add-ons and the manifests have not changed since the upgrade that is being rolled back.
 
     A rollback restores kubeadm-config and the manifests from before the upgrade. If you enabled audit logging some
     weeks after the upgrade, for example, the restored API server runs without it. This check lists the settings that
-    were added, changed or removed since, both in the ConfigMaps and manually in the manifests. It does not show their
-    values, because they may be secrets.
+    were added, changed or removed since, in the ConfigMaps, or manually in the manifests, the Deployment coredns and
+    the DaemonSet kube-proxy. It does not show their values, because they may be secrets. Edits of a kubelet's files are
+    not listed, because a rollback keeps them.
     """
     before, today = context.config_maps_before, facts.config_maps
     if before is None:
@@ -63,19 +67,25 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
             fix="make sure that the CNI plugin replaces it, because Services stop working otherwise; then remove it: "
             "kubectl -n kube-system delete ds/kube-proxy cm/kube-proxy",
         )
-    for name in (name for name in today if name not in unmanaged):
+    for name in (name for name in today if name.rpartition("/")[2] not in unmanaged):
         now = today[name]
-        was = before.get(name, now)  # a ConfigMap that is not in the backup is not replaced
-        if isinstance(was, Unknown):
-            yield _unknown(name, was.reason)
-        elif isinstance(now, Unknown):
-            yield _unknown(name, now.reason)
-        else:
-            rules = replaced_flags(context.target, _next_minor(context.target))
-            old, new = (
-                _without_dropped_gates(_with_replacements(settings, rules), context.target) for settings in (was, now)
-            )
-            yield from _reverted_changes(name, old, new)
+        was = before.get(name, now)  # an object that is not in the backup is not replaced
+        yield from _compared(name, was, now, facts, context.target)
+
+
+def _compared(
+    name: str, was: Maybe[Settings], now: Maybe[Settings], facts: Facts, target: Version
+) -> Iterator[Finding]:
+    if isinstance(was, Unknown):
+        yield _unknown(name, was.reason)
+    elif isinstance(now, Unknown):
+        yield _unknown(name, now.reason)
+    elif name in WORKLOADS:
+        yield from _reverted_edits(name, was, now, changed_objects(facts))
+    else:
+        rules = replaced_flags(target, _next_minor(target))
+        old, new = (_without_dropped_gates(_with_replacements(settings, rules), target) for settings in (was, now))
+        yield from _reverted_changes(name, old, new)
 
 
 def _disabled_add_ons(config_maps: Mapping[str, Maybe[Settings]]) -> set[str]:
@@ -168,7 +178,34 @@ def _manual_edits(node: str, host: HostFacts, target: Version) -> Iterator[Findi
                 f"the rollback reverts manual edits made to {component}.yaml since the upgrade: {', '.join(reverted)}",
                 node,
                 f"save a copy of the file, {_reapply_fix(' '.join(reverted))}",
+                losses=tuple(f"{node}: {manifest_setting(component, what)}" for what in reverted),
             )
+
+
+def _reverted_edits(
+    name: str, was: Settings, now: Settings, differences: Maybe[tuple[Difference, ...]]
+) -> Iterator[Finding]:
+    """The upgrade has changed this workload too, so only the settings that differ from kubeadm's count."""
+    changed = _changed_places(was, now)
+    if isinstance(differences, Unknown):
+        edits = [place for place in changed if not place.endswith(".image")]
+        whose = f"changes, which may be kubeadm's own ({differences.reason})"
+    else:
+        manual = {difference.what for difference in differences if is_somebodys(difference)}
+        edits, whose = [place for place in changed if f"{name}/{place}" in manual], "manual edits"
+    if edits:
+        yield Finding(
+            Level.BLOCKER,
+            f"the rollback restores {name} from before the upgrade, which reverts these later {whose}: "
+            f"{', '.join(edits)}",
+            fix=f"save it with `kubectl -n kube-system get {name} -o yaml >{name.replace('/', '-')}.yaml`, "
+            f"{_reapply_fix('')}",
+            losses=tuple(f"{name}/{place}" for place in edits),
+        )
+
+
+def _changed_places(was: Settings, now: Settings) -> list[str]:
+    return sorted(place for place in was.keys() | now.keys() if was.get(place) != now.get(place))
 
 
 def _reverted_changes(name: str, was: Settings, now: Settings) -> Iterator[Finding]:
@@ -180,6 +217,7 @@ def _reverted_changes(name: str, was: Settings, now: Settings) -> Iterator[Findi
             f"the rollback restores {name} from before the upgrade, which reverts these later changes: {changes}",
             fix=f"save it with `kubectl -n kube-system get cm {name} -o yaml >{name}.yaml`, "
             f"{_reapply_fix(changes)}{how}",
+            losses=tuple(f"configmaps/{name}/{place}"[:_LONGEST_LOSS] for place in _changed_places(was, now)),
         )
 
 
@@ -207,4 +245,5 @@ def _unknown(what: str, why: str) -> Finding:
         f"could not check {what} for changes since the upgrade: {why}",
         fix="compare it manually with kubernetes.tar in the backup; waive this check if the rollback may revert the "
         "changes",
+        losses=(f"uncompared settings of {what}",),
     )

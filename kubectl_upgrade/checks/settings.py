@@ -13,6 +13,7 @@ from kubectl_upgrade.model.kept_settings import (
     changed_kubelets,
     changed_objects,
     is_absent,
+    is_other_repository,
     is_somebodys,
     missed_uploads,
 )
@@ -30,6 +31,7 @@ _KUBELET = "the kubelet's config.yaml"
     on_nodes=("kubeadm", "kubeadm_objects", "kubelet_settings"),
     only_upgrades=True,
     reconfigures=True,
+    waiver_destroys=True,
 )
 def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """An upgrade keeps the operator's settings, and does not recreate add-ons that were deleted.
@@ -39,14 +41,17 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     (https://github.com/kubernetes/kubeadm/issues/3327), or kube-proxy is reinstalled alongside the network plugin that
     replaced it. This check therefore has kubeadm render these files and objects for the running version on each node,
     and compares them. A plan keeps as many of the differences as it can (`keep-settings`), and this check lists the
-    rest. Values that may be secrets are not shown. If the objects cannot be compared, the check blocks.
+    rest. Values that may be secrets are not shown. It blocks if an add-on would get its image from another repository
+    than the one you have set, or if the objects cannot be compared. A node keeps the edits of its config.yaml even if
+    this check has not seen them.
     """
     config = facts.kubeadm_config
     objects = changed_objects(facts) if context.restarts_control_planes else ()
     if not isinstance(objects, Unknown):
         if not context.reconfigures or new_add_ons(facts):
             yield from _in_api(
-                [difference for difference in objects if is_somebodys(difference) and not is_absent(difference)]
+                [difference for difference in objects if is_somebodys(difference) and not is_absent(difference)],
+                context,
             )
             yield from _absent(facts, [difference for difference in objects if is_absent(difference)])
     elif objects != NOT_ASKED and not context.reconfigures and not (config.dns_disabled and config.proxy_disabled):
@@ -55,6 +60,7 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             "CoreDNS and kube-proxy cannot be compared with kubeadm's versions, so changes to them could be lost "
             f"unnoticed: {objects.reason}",
             fix="fix that and plan again; or save their objects, waive this check, and compare them after the upgrade",
+            losses=("uncompared settings of CoreDNS and kube-proxy",),
         )
     yield from _kubelets(facts, context)
 
@@ -84,10 +90,11 @@ def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             nodes,
             Level.WARN,
             f"the plan keeps the node's {names}, although the value in kubelet-config may be the newer one",
-            "to use the value in kubelet-config, delete the setting from the plan's keep-settings step",
+            "to use the value in kubelet-config, move the setting from `settings` to `regenerated` in the plan's "
+            "keep-settings step",
         )
     for what, nodes in unknown.items():
-        yield finding_on(nodes, Level.WARN, f"the upgrade may overwrite manual edits in the configuration of {what}")
+        yield finding_on(nodes, Level.WARN, f"the plan cannot list the manual edits in the configuration of {what}")
 
 
 def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
@@ -105,14 +112,30 @@ def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
             yield Finding(Level.WARN, f"the cluster has no {name}; the upgrade creates it, as the add-on needs it")
 
 
-def _in_api(objects: Sequence[Difference]) -> Iterator[Finding]:
+def _in_api(objects: Sequence[Difference], context: CheckContext) -> Iterator[Finding]:
     by_object = defaultdict[str, list[Difference]](list)
     for difference in objects:
+        if is_other_repository(difference) and not context.reconfigures:
+            yield _replaced_image(difference)
+            continue
         by_object["/".join(difference.what.split("/")[:2])].append(difference)
     for name, differences in by_object.items():
         yield from _findings(
             name, differences, (), kept=True, how=f"to keep it, set it in kubeadm-config: {_EDIT} kubeadm-config"
         )
+
+
+def _replaced_image(image: Difference) -> Finding:
+    name = "/".join(image.what.split("/")[:2])
+    field = "dns.imageRepository" if name.endswith("coredns") else "imageRepository"
+    return Finding(
+        Level.BLOCKER,
+        f"the upgrade would replace the image that was set manually in {name} with one from another repository",
+        fix=f"to keep that repository, set {field} in kubeadm-config: {_EDIT} kubeadm-config; to use kubeadm's image, "
+        "waive this check",
+        diff=diff_of([image]),
+        losses=(image.what,),
+    )
 
 
 def _how_for_kubelets(*, newer: bool) -> str:

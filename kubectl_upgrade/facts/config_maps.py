@@ -1,4 +1,4 @@
-"""Reads kubeadm's ConfigMaps so that two states of them can be compared: as single settings, or as hashes."""
+"""Reads kubeadm's ConfigMaps and add-ons so that two states of them can be compared: by setting, or as hashes."""
 
 import asyncio
 import json
@@ -15,6 +15,7 @@ from kubectl_upgrade.facts.kubelet_config import has_value
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.inventory import ReplacedObjects
+from kubectl_upgrade.model.kept_settings import WORKLOADS
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -28,6 +29,11 @@ _COREDNS = "coredns"
 # kubeadm copies the endpoints of an external etcd there, since 1.35
 _HTTP_ENDPOINTS = "etcd.external.httpEndpoints"
 _VERSIONS = frozenset({"apiVersion", "kind", "kubernetesVersion"})
+# fields of a workload that the API server, controllers and kubectl manage, and the replicas, which a rollback keeps
+_NOT_SETTINGS = re.compile(
+    r"metadata\.(?!labels|annotations)|spec\.replicas$"
+    r"|.*\.annotations\.(deprecated\.daemonset\.|(deployment|kubeadm|kubectl)\.kubernetes\.io/)"
+)
 # Defaults that kubeadm adds or omits when it rewrites a ConfigMap, as patterns: having them is the same as lacking them
 _DEFAULTS = {
     "kubeadm-config": {
@@ -50,10 +56,10 @@ _DEFAULTS = {
 
 
 async def read_config_maps(cluster: Cluster) -> dict[str, Maybe[Settings]]:
-    """The settings in each ConfigMap that exists."""
-    names = (*_KEYS, _COREDNS)
-    asked = (if_there(cluster.get(f"{_PATH}/{name}"), f"get the ConfigMap {name}") for name in names)
-    answers = zip(names, await asyncio.gather(*asked), strict=True)
+    """The settings in each ConfigMap and each of the add-ons' workloads that exists."""
+    paths = {name: f"{_PATH}/{name}" for name in (*_KEYS, _COREDNS)} | {name: f"{_APPS}/{name}" for name in WORKLOADS}
+    asked = (if_there(cluster.get(path), f"get {_described(name)}") for name, path in paths.items())
+    answers = zip(paths, await asyncio.gather(*asked), strict=True)
     return {
         name: config_map if isinstance(config_map, Unknown) else settings_of(name, config_map)
         for name, config_map in answers
@@ -89,10 +95,13 @@ async def read_replaced_objects(cluster: Cluster) -> ReplacedObjects:
 
 def settings_of(name: str, config_map: Json) -> Maybe[Settings]:
     """The user's settings in this kubeadm ConfigMap, without versions, defaults, or values that a run of this tool sets
-    temporarily.
+    temporarily. For one of `WORKLOADS`, those that a rollback replaces.
     """
     try:
-        if name == _COREDNS:
+        if name in WORKLOADS:
+            fields = _fields({key: config_map[key] for key in ("metadata", "spec")}, "")
+            settings = {place: value for place, value in fields if not _NOT_SETTINGS.match(place)}
+        elif name == _COREDNS:
             settings = _joined(corefile_settings(config_map["data"]["Corefile"]))
         else:
             settings = _joined(_leaves(_document(config_map, _KEYS[name]), ""))
@@ -101,13 +110,17 @@ def settings_of(name: str, config_map: Json) -> Maybe[Settings]:
             if settings.get(_HTTP_ENDPOINTS) == settings.get("etcd.external.endpoints"):
                 settings.pop(_HTTP_ENDPOINTS, None)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-        return Unknown(f"could not parse the ConfigMap {name}: {parse_failure(error)}")
+        return Unknown(f"could not parse {_described(name)}: {parse_failure(error)}")
     defaults = _DEFAULTS.get(name, {})
     return {
         place: value
         for place, value in settings.items()
         if place not in _VERSIONS and not re.fullmatch(defaults.get(place, "(?!)"), value)
     }
+
+
+def _described(name: str) -> str:
+    return name if name in WORKLOADS else f"the ConfigMap {name}"
 
 
 def _document(config_map: Json, key: str) -> dict[str, Any]:
@@ -159,6 +172,19 @@ def _leaves(value: Any, place: str) -> Iterator[tuple[str, str]]:
     elif place.endswith("ValidityPeriod") and value:
         yield place, _json(duration_seconds(value))  # kubeadm rewrites 17520h as 17520h0m0s
     elif has_value(value) or ".extraArgs." in place:
+        yield place, _json(value)
+
+
+def _fields(value: Any, place: str) -> Iterator[tuple[str, str]]:
+    """Place and JSON of each field of a workload, named as in kubeadm-objects.sh: a list is one field, except for the
+    lists of containers.
+    """
+    if place.endswith((".containers", ".initContainers")):
+        value = {container["name"]: container for container in value}
+    if isinstance(value, dict):
+        for key, below in value.items():
+            yield from _fields(below, f"{place}.{key}" if place else str(key))
+    elif value not in (None, []):
         yield place, _json(value)
 
 

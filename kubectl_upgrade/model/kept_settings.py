@@ -24,10 +24,12 @@ _NEVER_KEPT = (
     r"|(configmaps|serviceaccounts|[a-z]*role[a-z]*)/.*/absent"
 )
 LOST = rf"({_OBJECT})/{_FIELD}"
+KUBELET_FIELD = rf"kubelet/{_FIELD}"
 KEPT = rf"(?!({_NEVER_KEPT})$)(({_OBJECT}|kubelet)/{_FIELD}|{_MANIFEST})"
 # The name of a whole object that kubeadm would create ends with this: `services/kube-dns/absent`.
 ABSENT = "/absent"
-_WORKLOADS = {"dns": f"deployments/coredns{ABSENT}", "proxy": f"daemonsets/kube-proxy{ABSENT}"}
+WORKLOADS = ("deployments/coredns", "daemonsets/kube-proxy")
+_ABSENT_WORKLOADS = {"dns": f"deployments/coredns{ABSENT}", "proxy": f"daemonsets/kube-proxy{ABSENT}"}
 
 # a resource of CoreDNS, for plans of earlier releases
 RESTORABLE = r"(limits|requests)\.(cpu|memory)=(none|[0-9]{1,12}(\.[0-9]{1,3})?([mkMGT]|[KMGT]i)?)"
@@ -39,6 +41,7 @@ class Names(NamedTuple):
     kept: tuple[str, ...]
     lost: tuple[str, ...] = ()
     dropped_gates: tuple[str, ...] = ()
+    regenerated: tuple[str, ...] = ()
 
 
 def manifest_setting(component: str, what: str) -> str:
@@ -97,7 +100,7 @@ def _is_upgraded(facts: Facts, difference: Difference, names: set[str]) -> bool:
     config = facts.kubeadm_config
     add_on = _add_on_of(difference)
     disabled = config.dns_disabled if add_on == "dns" else config.proxy_disabled
-    return not disabled and (_WORKLOADS[add_on] not in names or difference.what == _WORKLOADS[add_on])
+    return not disabled and (_ABSENT_WORKLOADS[add_on] not in names or difference.what == _ABSENT_WORKLOADS[add_on])
 
 
 def changed_kubelets(facts: Facts) -> Iterator[tuple[str, Maybe[tuple[Difference, ...]], tuple[Difference, ...]]]:
@@ -144,15 +147,23 @@ def _is_manual_edit(facts: Facts, node: NodeObject, settings: KubeletSettings, d
         return True
     if _missed_upload(facts, node, settings):
         return difference.now is not None
-    if difference.later is not None:
+    if difference.now is None:
         return False
     # If the last change had removed this field from kubelet-config, every file from before that change would have it.
+    # If it had changed the value, a file that is no newer than this one would not have the new value.
     return any(
         0 < other.changed < written
+        and (difference.later is None or other.changed <= settings.changed)
         and not isinstance(other.differences, Unknown)
         and all(change.what != difference.what for change in other.differences)
         for _, other in _kubelet_settings(facts, facts.control_planes)
     )
+
+
+def is_other_repository(difference: Difference) -> bool:
+    """Is this an image that differs in more than its tag or digest, which every upgrade replaces?"""
+    now, later = (re.sub(r"(:[^/]*)?(@.*)?$", "", image or "") for image in (difference.now, difference.later))
+    return difference.what.rpartition(".")[2] == "image" and now != later
 
 
 def can_be_kept(difference: Difference) -> bool:
@@ -174,8 +185,25 @@ def settings_to_keep(
     names_by_node = {
         node.name: Names((*kept, *(manifests or {}).get(node.name, ())), lost) for node in facts.control_planes
     }
-    for node, _, edits in changed_kubelets(facts):
-        if own := tuple(edit.what for edit in edits if can_be_kept(edit)):
-            before = names_by_node.get(node, Names(()))
-            names_by_node[node] = before._replace(kept=(*before.kept, *own))
+    for node, (own, regenerated) in _kubelet_fields(facts).items():
+        before = names_by_node.get(node, Names(()))
+        names_by_node[node] = before._replace(kept=(*before.kept, *own), regenerated=regenerated)
     return {node: names for node, names in names_by_node.items() if any(names)}
+
+
+def _kubelet_fields(facts: Facts) -> dict[str, tuple[tuple[str, ...], tuple[str, ...]]]:
+    """Node → the fields of its config.yaml that are kept, and those that are regenerated. A node that could not be
+    compared regenerates the fields that any other does, and finds its own manual edits during the run.
+    """
+    fields: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {}
+    for node, differences, edits in changed_kubelets(facts):
+        if not isinstance(differences, Unknown):
+            kept = tuple(edit.what for edit in edits if can_be_kept(edit))
+            others = (change.what for change in differences if change.what not in kept)
+            fields[node] = kept, tuple(name for name in others if re.fullmatch(KUBELET_FIELD, name))
+    # patches belong to one node, which applies a new one itself
+    patched = {node.name: settings.patched for node, settings in _kubelet_settings(facts, facts.linux)}
+    shared = {name for node, (_, regenerated) in fields.items() for name in regenerated if name not in patched[node]}
+    if anywhere := tuple(sorted(shared)):
+        fields |= {node.name: ((), anywhere) for node in facts.linux if node.name not in fields}
+    return fields

@@ -154,8 +154,8 @@ class RollbackOrder(BaseOrder):
         # only the newest API server shows everything that is stored
         newest = max(control_planes, key=lambda node: node.versions.apiserver).name
         stages = (
-            # nothing changes yet; control planes get their edited files from their backups, but workers have none
-            *self._keep(tuple(node.name for pool in pools for node in pool.nodes)),
+            # nothing changes yet
+            *self._keep((*nodes, *(node.name for pool in pools for node in pool.nodes))),
             self._prepare(nodes, pools),
             Stage(
                 stage="prepare-etcd",

@@ -6,7 +6,7 @@ from typing import Annotated
 from kubectl_upgrade.documents.codec import field_alias
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.kept_settings import KEPT, LOST
+from kubectl_upgrade.model.kept_settings import KEPT, KUBELET_FIELD, LOST
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version, image_version
@@ -24,6 +24,7 @@ KUBELETS_GRACE = 30
 Grace = Annotated[int, Range(5, KUBELETS_GRACE)]
 KeptSetting = Annotated[str, Pattern(KEPT, "a setting that can be kept, such as services/kube-dns/spec.type")]
 DroppedGate = Annotated[str, Pattern(r"[A-Za-z0-9]{1,80}=(true|false)", "a feature gate, such as NodeSwap=true")]
+KubeletField = Annotated[str, Pattern(KUBELET_FIELD, "a field of config.yaml, such as kubelet/maxPods")]
 LostSetting = Annotated[str, Pattern(LOST, "a setting in the API, such as services/kube-dns/spec.type")]
 
 
@@ -149,7 +150,8 @@ class KeepSettings(Step):
     """Record the current values of these settings, on this node or in the API. Every later step of this run that runs
     kubeadm on this node preserves them: manifest and kubelet settings become kubeadm patches, and settings of API
     objects are restored afterwards. An object that is `absent` remains absent. The plan contains only the names, so
-    editing it cannot introduce a value that the cluster did not have.
+    editing it cannot introduce a value that the cluster did not have. A node also keeps the manual edits of its
+    config.yaml that the plan does not name, even without this step.
     """
 
     settings: Annotated[tuple[KeptSetting, ...], Size(0, 90)]
@@ -159,13 +161,16 @@ class KeepSettings(Step):
     """feature gates that the new version removes; where they have these values, the node's new manifests, config.yaml
     and kubeadm-flags.env are written without them
     """
+    regenerated: Annotated[tuple[KubeletField, ...], Size(0, 200)] = ()
+    """fields of config.yaml that differ from kubelet-config and kubeadm's patches, and get the values in those"""
 
     def effects(self, site: Site) -> Effects:
         return ()
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         further = (*(f"lost={name}" for name in self.lost), *(f"drop={gate}" for gate in self.dropped_gates))
-        return Action(self.NAME, (*self.settings, *further), 600)
+        regenerated = (f"regenerate={name}" for name in self.regenerated)
+        return Action(self.NAME, (*self.settings, *further, *regenerated), 600)
 
 
 def ignored_errors_argument(errors: tuple[str, ...]) -> str:

@@ -85,8 +85,8 @@ class PrepareKubelet(ConfiguresWorker):
 )
 class ReplaceKubelet(Step):
     """Switch to the kubelet binary and configuration that prepare-kubelet staged, and restart the kubelet. Containers
-    keep running. If kubelet-config, kubeadm's patches or the kubelet's flags have changed in the meantime, the
-    configuration is regenerated first. install-kubelet then updates the package.
+    keep running. If kubelet-config, kubeadm's patches, config.yaml or the kubelet's flags have changed in the meantime,
+    the configuration is regenerated first. install-kubelet then updates the package.
     """
 
     version: Version

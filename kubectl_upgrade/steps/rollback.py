@@ -39,8 +39,8 @@ class FromBackup(Step):
 class RestoreObjects(FromBackup):
     """Restore the ConfigMaps kubeadm-config, kubelet-config, kube-proxy and coredns, the DaemonSet kube-proxy and the
     Deployment coredns from this node's backup. An add-on that was deleted after the upgrade is not recreated, and one
-    that was disabled in kubeadm-config is not changed. This step runs before the API servers are rolled back, because
-    kube-proxy must not be newer than they are.
+    that was disabled in kubeadm-config is not changed. CoreDNS keeps its number of replicas. This step runs before the
+    API servers are rolled back, because kube-proxy must not be newer than they are.
     """
 
     def effects(self, site: Site) -> Effects:
@@ -62,8 +62,8 @@ class RestoreObjects(FromBackup):
     changes=(),
 )
 class RestoreKubeletSettings(FromBackup):
-    """Restore the configuration and flags of a control plane's kubelet from the node's backup. Workers have no backup;
-    the older kubeadm regenerates their configuration instead.
+    """Restore the configuration and flags of a control plane's kubelet from the node's backup, and keep the manual
+    edits that were made since. On workers, the older kubeadm regenerates the configuration instead.
     """
 
     def effects(self, site: Site) -> Effects:

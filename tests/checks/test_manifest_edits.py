@@ -61,8 +61,7 @@ def test_added_changed_and_removed_settings_are_kept():
 @pytest.mark.parametrize(
     "difference",
     [
-        changed("image"),
-        changed("--audit-log-maxage"),
+        Difference(what="image", now="k8s/kube-apiserver:v1", later="k8s/kube-apiserver:v2"),
         removed("env TZ"),
         removed("volume audit"),
         removed("mount /audit"),
@@ -70,7 +69,6 @@ def test_added_changed_and_removed_settings_are_kept():
         added("--feature-gates", "SidecarContainers=false"),
         added("--feature-gates", "HostnameOverride=false"),
         added("--enable-admission-plugins", "JobValidation"),
-        added("mount /with space&more"),
     ],
     ids=lambda one: one.what,
 )
@@ -78,6 +76,21 @@ def test_what_is_not_kept_is_a_warning(difference):
     facts = facts_with(difference, added("--v"))
     assert kept(facts) == ["--v"]
     assert [one.level.value for one in findings_of(facts, CHECK, TARGET)] == ["info", "warn"]
+
+
+@pytest.mark.parametrize(
+    "difference",
+    [changed("image"), changed("--audit-log-maxage"), added("mount /with space&more")],
+    ids=lambda one: one.what,
+)
+def test_a_value_that_cannot_be_kept_blocks(difference):
+    facts = facts_with(difference, added("--v"))
+    assert kept(facts) == ["--v"]
+    _, blocker = findings_of(facts, CHECK, TARGET)
+    assert (blocker.level.value, blocker.losses) == (
+        "blocker",
+        (f"cp1: kube-apiserver/{difference.what.replace(' ', ':')}",),
+    )
 
 
 @pytest.mark.parametrize(

@@ -189,7 +189,7 @@ def test_a_value_that_differs_by_node_does_not_belong_into_kubeadm_config() -> N
     golden.check(fix(address), "--advertise-address", "apiServer.extraArgs", "kubeadm-config")
     assert fix(image) not in fix(address)
     golden.check(fix(image), "kubeadm-config")
-    assert fix(address, image) == f"{fix(address)}; {fix(image)}"
+    golden.check(fix(address, image), "--advertise-address", "patches")
 
 
 MANIFEST, PATCH = "/etc/kubernetes/manifests/kube-apiserver.yaml", "/etc/kubernetes/patches/kube-apiserver.yaml"

@@ -49,6 +49,10 @@ def own(what: str, now: str | None = "1", later: str | None = None, by: str = "k
     return Difference(what=what, now=now, later=later, by=by)
 
 
+def kept_by_node(facts: Facts) -> dict[str, tuple[str, ...]]:
+    return {node: names.kept for node, names in settings_to_keep(facts).items() if names.kept}
+
+
 def test_changed_objects_are_shown_and_kept() -> None:
     found = recorded("kubeadm-objects", "changed")
     assert isinstance(found, tuple)
@@ -79,7 +83,10 @@ def test_what_kubeadm_has_written_itself_is_no_finding() -> None:
 
 
 def test_an_image_is_not_kept() -> None:
-    facts = with_objects(own(IMAGE, "own/coredns:1", "coredns:2"))
+    (blocker,) = findings_of(with_objects(own(IMAGE, "own:5000/coredns:1", "coredns:2")), "settings-kept")
+    assert (blocker.level.value, blocker.losses) == ("blocker", (IMAGE,))
+    golden.check(blocker, "dns.imageRepository")
+    facts = with_objects(own(IMAGE, "own:5000/coredns:1@sha256:00", "own:5000/coredns:2"))
     assert [one.level.value for one in findings_of(facts, "settings-kept")] == ["warn"]
     assert settings_to_keep(facts) == dict.fromkeys(("cp1", "cp2", "cp3"), Names((), (IMAGE,)))
 
@@ -103,7 +110,9 @@ def test_kubelets_keep_what_is_newer_than_kubelet_config() -> None:
         "warn",
         ("- maxPods: 200  # kubectl-edit, 2026-12-21", "+ maxPods: 110"),
     )
-    assert settings_to_keep(older) == {}
+    # nodes that were not probed get the same change
+    regenerated = Names((), regenerated=("kubelet/maxPods", "kubelet/x"))
+    assert settings_to_keep(older) == dict.fromkeys(("cp1", "cp2", "cp3", "w1", "w2"), regenerated)
 
 
 def written_by(facts: Facts, manager: str, cluster: Version) -> Facts:
@@ -122,22 +131,29 @@ def test_a_second_plan_keeps_the_settings_of_a_worker_that_the_first_left_out() 
     pending = own("kubelet/failCgroupV1", None, "false")
     before = with_kubelet(sample_facts(), "w1", added, changed, pending)
     facts = written_by(before, "kubeadm", TARGET)
-    assert settings_to_keep(facts) == {"w1": Names((added.what, changed.what))}
+    assert settings_to_keep(facts)["w1"] == Names((added.what, changed.what), regenerated=(pending.what,))
     assert dict(new_settings(facts)) == {"w1": (pending,)}
     kept, conflict = findings_of(facts, "settings-kept", control_planes_done=True)
     assert (kept.level.value, conflict.level.value) == ("info", "warn")
     golden.check(conflict, changed.what)
     # an operator's change is still rolled out, even one that was uploaded with kubeadm
-    assert settings_to_keep(written_by(before, "kubectl-edit", TARGET)) == {}
-    assert settings_to_keep(written_by(before, "kubeadm", before.kubeadm_config.kubernetes_version)) == {}
+    assert kept_by_node(written_by(before, "kubectl-edit", TARGET)) == {}
+    assert kept_by_node(written_by(before, "kubeadm", before.kubeadm_config.kubernetes_version)) == {}
 
 
 def test_a_field_that_kubelet_config_never_had_survives_a_change_of_another() -> None:
     added, removed = own("kubelet/allowedUnsafeSysctls"), own("kubelet/featureGates")
     worker = with_kubelet(sample_facts(), "w1", added, removed, changed=0.5)
-    assert settings_to_keep(with_kubelet(worker, "cp1", removed, changed=0.5)) == {"w1": Names((added.what,))}
+    assert kept_by_node(with_kubelet(worker, "cp1", removed, changed=0.5)) == {"w1": (added.what,)}
     # a control plane node that has the change already is no evidence
-    assert settings_to_keep(with_kubelet(worker, "cp1")) == {}
+    assert kept_by_node(with_kubelet(worker, "cp1")) == {}
+
+
+def test_a_value_survives_a_change_of_another_field_if_an_older_file_has_the_shared_value() -> None:
+    more = own("kubelet/maxPods", "200", "110")
+    worker = with_kubelet(sample_facts(), "w1", more, changed=0.5)
+    assert kept_by_node(with_kubelet(worker, "cp1", changed=0.4)) == {"w1": (more.what,)}
+    assert kept_by_node(with_kubelet(worker, "cp1", changed=0.6)) == {}
 
 
 def test_kubesprays_coredns_gains_no_fields_on_a_node_with_patches() -> None:
@@ -170,7 +186,7 @@ def test_a_new_patch_is_rolled_out_and_other_edits_are_kept() -> None:
         runtime="",
     )
     facts = with_host(replace(sample_facts(), kubelet_config_changed=1), "w1", kubelet_settings=settings)
-    assert settings_to_keep(facts) == {"w1": Names(("kubelet/resolvConf",))}
+    assert settings_to_keep(facts) == {"w1": Names(("kubelet/resolvConf",), regenerated=(added.what, changed.what))}
     assert dict(new_settings(facts)) == {"w1": (added, changed)}
     (warning,) = (one for one in findings_of(facts, "settings-kept") if one.level.value == "warn")
     assert warning.diff[1:] == ("+ maxPods: 250",)

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.kept_settings import Names, is_somebodys, settings_to_keep
 from kubectl_upgrade.model.unknown import Unknown
@@ -143,6 +144,9 @@ def test_changes_are_named_and_kept(node):
     assert memory == Difference(what=memory.what, now="1Gi", later="170Mi", by=memory.by)
     assert memory.by.startswith("kubectl-edit, 2")
     assert "hunter2" not in repr(found)
+    # a rollback looks these names up in the Deployment and in its backup
+    fields = settings_of("deployments/coredns", node.ask("GET", f"{APPS}/deployments/coredns"))
+    assert {f"deployments/coredns/{name}" for name in fields} >= {name for name in found if name.startswith(pod)}
     before = objects(node)
     done = node.machine.act("keep-settings", *found)
     assert (done.code, objects(node)) == (0, before), done.text

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubectl_upgrade.model.kept_settings import WORKLOADS
 from tests.support.node.api_objects import APPS, BACKUP, CONFIG_MAPS, CORE, CURL, FOLDER, SAVE, node, url, workload
 from tests.support.node.machine import KEEP
 from tests.support.output import lines_with
@@ -19,6 +20,16 @@ def test_changed_objects_are_put_back(node):
     assert not node.machine.file(f"{KEEP}/before").exists()
 
 
+def test_coredns_keeps_its_replicas(node):
+    scaled = workload("Deployment", "coredns", "coredns")
+    scaled["spec"] |= {"replicas": 6, "minReadySeconds": 7}
+    node.ask("PUT", f"{APPS}/deployments/coredns", scaled)
+    done = node.machine.act("restore-objects", BACKUP)
+    assert done.code == 0, done.text
+    restored = node.ask("GET", f"{APPS}/deployments/coredns")["spec"]
+    assert (restored["replicas"], restored.get("minReadySeconds")) == (6, None)
+
+
 def test_an_api_server_that_refuses_for_a_while_is_asked_again(node):
     """One 503 once cost a whole cluster its rollback, and so did an API server that had just started."""
     node.machine.must(f"rm {FOLDER}/*; echo 503 >/refusals; echo 403 >>/refusals; echo 000 >>/refusals")
@@ -27,7 +38,7 @@ def test_an_api_server_that_refuses_for_a_while_is_asked_again(node):
     node.machine.program("curl", CURL.replace("#!/bin/sh\n", f"#!/bin/sh\n{refusing}"))
     node.machine.must(SAVE)
     assert node.machine.must("cat /paused").split() == ["3"] * 3
-    assert node.machine.fact("saved-config-maps", BACKUP).settings.keys() == set(CONFIG_MAPS)
+    assert node.machine.fact("saved-config-maps", BACKUP).settings.keys() == {*CONFIG_MAPS, *WORKLOADS}
 
 
 def test_an_api_server_that_keeps_refusing_is_named_with_its_reason(node):
@@ -49,7 +60,7 @@ def test_the_backup_shows_its_config_maps(node):
     (backup,) = node.machine.fact("backups")
     assert (backup.name, backup.objects) == (BACKUP, True)
     config_maps = node.machine.fact("saved-config-maps", BACKUP).settings
-    assert config_maps.keys() == set(CONFIG_MAPS)
+    assert config_maps.keys() == {*CONFIG_MAPS, *WORKLOADS}
     assert config_maps["kubeadm-config"] == {"apiServer.extraArgs.v": '"4"'}
     assert "too large" in config_maps["coredns"].reason
 

@@ -126,17 +126,17 @@ def repair_copies(lines: Lines) -> tuple[RepairCopy, ...]:
 
 @parser
 def saved_config_maps(lines: Lines) -> SavedConfigMaps:
-    """kubeadm's ConfigMaps, as a backup holds them."""
+    """kubeadm's ConfigMaps and add-ons, as a backup holds them."""
     settings: dict[str, Maybe[Settings]] = {}
     configuration: Maybe[KubeadmConfig] = SavedConfigMaps().configuration
-    for name, encoded in map(_pair, lines.all("config-map")):
+    for name, encoded in map(_pair, (*lines.all("config-map"), *lines.all("workload"))):
         try:
             config_map = json.loads(b64decode(encoded, validate=True))
             settings[name] = settings_of(name, config_map)
             if name == "kubeadm-config":
                 configuration = _configuration(config_map)
         except ValueError, RecursionError:
-            settings[name] = Unknown(f"the backup's ConfigMap {name} is not JSON, or too large")
+            settings[name] = Unknown(f"{name} in the backup is not JSON, or too large")
     return SavedConfigMaps(settings=settings, configuration=configuration, manifest_digests=manifest_digests(lines))
 
 
