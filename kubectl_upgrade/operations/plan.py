@@ -370,12 +370,13 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
     target = target_of(chosen)
     source = with_objects(chosen, names)
     saved_question = f"saved-config-maps {chosen[source].name}"
-    further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "connection-hold", "changed-files")
+    further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "kubeadm-objects")
+    further += ("connection-hold", "changed-files")
     if downloads is None:
         further += (offers_question(target.line),)
     # probe every worker: it may have a newer kubelet installed that is not running yet
     facts = await gather(world, probe_workers="all", target=target, on_demand=further)
-    facts = await _with_downloads(world, facts, downloads)
+    facts = await _with_downloads(world, await ask_others_for_objects(world, facts), downloads)
     # hash them first, so that a change during the comparison makes the plan stale
     facts = replace(facts, replaced_objects=await read_replaced_objects(world.cluster))
     facts = replace(facts, config_maps=await read_config_maps(world.cluster))

@@ -130,7 +130,12 @@ class BaseOrder:
                 targets=tuple(nodes_alike),
                 parallel=True,
                 steps=planned_steps(
-                    KeepSettings(settings=settings.kept, lost=settings.lost, dropped_gates=settings.dropped_gates)
+                    KeepSettings(
+                        settings=settings.kept,
+                        lost=settings.lost,
+                        dropped_gates=settings.dropped_gates,
+                        regenerated=settings.regenerated,
+                    )
                 ),
             )
 
