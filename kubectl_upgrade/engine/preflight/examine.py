@@ -7,6 +7,7 @@ from functools import partial
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.checks.base import Finding, systems
 from kubectl_upgrade.engine.preflight.downloads import check_workers_without_uploads, verify_downloads
+from kubectl_upgrade.engine.preflight.unlisted_settings import require_listed_settings
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.recorded_progress import (
     awaiting_turn,
@@ -114,6 +115,7 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
     if not comparison.run:
         _require_work_left(plan, comparison)
         _require_plan_without_blockers(plan, waived)
+        await require_listed_settings(world, plan, facts)
         if plan.managed and plan.hops:
             facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
     notes += check_workers_without_uploads(plan, facts, drifts, is_resumed=bool(comparison.run))

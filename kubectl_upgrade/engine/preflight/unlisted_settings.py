@@ -1,0 +1,85 @@
+"""Refuses a plan if kubeadm would overwrite settings that it does not list, and that no later step would protect."""
+
+from collections.abc import Iterator
+
+from kubectl_upgrade.checks.settings import settings_kept
+from kubectl_upgrade.facts.gather import ask_others_for_objects, probe_nodes
+from kubectl_upgrade.model.configuration import KubeletSettings
+from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kept_settings import changed_objects, is_in_api, is_somebodys
+from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.emulation import UpgradeAddOns
+from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KeepSettings, KubeadmApply
+from kubectl_upgrade.world import World
+
+
+async def require_listed_settings(world: World, plan: Plan, facts: Facts) -> None:
+    """Raise PlanError if an add-on or kubelet-config was changed after `plan`, so that a setting would be lost."""
+    if edits := await _add_on_edits(world, plan, facts):
+        raise PlanError(
+            f"the plan is stale: kubeadm would overwrite manual edits that it does not list: {some_of(edits)}",
+            fix="create a new plan, which keeps them",
+        )
+    if fields := await _outdated_fields(world, plan, facts):
+        raise PlanError(
+            "the plan is stale: kubelet-config is newer than the config.yaml of some nodes, and would overwrite "
+            f"settings that the plan does not list: {some_of(fields)}",
+            fix="create a new plan, without `--probe-workers none` or `--probe-workers sample`",
+        )
+
+
+async def _add_on_edits(world: World, plan: Plan, facts: Facts) -> list[str]:
+    """Edits of CoreDNS and kube-proxy that the plan neither keeps nor lists as lost. A trial finds them itself."""
+    if not plan.steps_of(KubeadmApply, UpgradeAddOns) or any(step.add_ons for step in plan.steps_of(TryControlPlane)):
+        return []
+    changed = changed_objects(await ask_others_for_objects(world, facts))
+    if isinstance(changed, Unknown):
+        return []  # `plan` blocks on that, unless settings-kept is waived
+    named = {name for step in plan.steps_of(KeepSettings) for name in (*step.settings, *step.lost)}
+    return [edit.what for edit in changed if is_somebodys(edit) and is_in_api(edit.what) and edit.what not in named]
+
+
+async def _outdated_fields(world: World, plan: Plan, facts: Facts) -> list[str]:
+    """Values in files that are older than kubelet-config. A node cannot tell whether they are manual edits, unless the
+    plan names the fields to regenerate there. Other kinds of plan pin that ConfigMap.
+    """
+    if not facts.kubelet_config_changed or plan.replaced_objects or plan.reviewed_configuration:
+        return []
+    kept = _undecided_nodes(plan)
+    nodes = [node for node in facts.linux if node.name in kept and isinstance(facts.hosts.get(node.name), HostFacts)]
+    shown = set(_shown_fields(plan))
+    return [
+        f"{difference.what} on {name}"
+        for name, host in (await probe_nodes(world, nodes, ("kubelet-settings",))).items()
+        if isinstance(host, HostFacts) and isinstance(settings := host.kubelet_settings, KubeletSettings)
+        if settings.changed < facts.kubelet_config_changed and not isinstance(settings.differences, Unknown)
+        for difference in settings.differences
+        if difference.now is not None and difference.what not in kept[name] | shown
+    ]
+
+
+def _undecided_nodes(plan: Plan) -> dict[str, set[str]]:
+    """Each node that gets a new config.yaml although the plan names no field to regenerate → the settings it keeps."""
+    keeps: dict[str, list[KeepSettings]] = {}
+    written = set[str]()
+    for stage_target in stage_targets(plan):
+        keeps.setdefault(stage_target.target.name, []).extend(stage_target.stage.steps_of(KeepSettings))
+        if stage_target.stage.steps_of(KubeadmApply, ConfiguresWorker):
+            written.add(stage_target.target.name)
+    return {
+        name: {setting for step in keeps[name] for setting in step.settings}
+        for name in written
+        if not any(step.regenerated for step in keeps[name])
+    }
+
+
+def _shown_fields(plan: Plan) -> Iterator[str]:
+    """Plans of earlier releases name the fields to regenerate only in their warnings."""
+    for entry in plan.preflight:
+        if (entry.check, entry.result) == (settings_kept.name, "warn"):
+            yield from (f"kubelet/{line[2:].partition(':')[0]}" for line in entry.diff)
