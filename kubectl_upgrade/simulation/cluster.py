@@ -1,7 +1,7 @@
 """The simulated cluster: its nodes, its API objects, and how they affect each other."""
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Container, Coroutine
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -229,12 +229,12 @@ class ModelCluster:
             self.configuration.etcd_tag = config["etcd"].get("local", {}).get("imageTag", "none")
             self.configuration.take_arguments(config)
 
-    def publish_configuration(self) -> None:
-        """Write the ConfigMaps kubeadm-config, kubelet-config and kube-proxy."""
+    def publish_configuration(self, keep: Container[str] = ()) -> None:
+        """Write the ConfigMaps kubeadm-config, kubelet-config and kube-proxy. Those in `keep` are only created."""
         for name, values in objects.config_maps(self.configuration).items():
             there = self.store.find(CONFIG_MAPS, name, objects.KUBE_SYSTEM)
             if there is None:
                 self.store.add(CONFIG_MAPS, objects.config_map(name, values))
-            elif there["data"] != values:
+            elif there["data"] != values and name not in keep:
                 there["data"] = dict(values)
                 self.store.touch(there)

@@ -8,11 +8,12 @@ from functools import cache
 
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, try_pod
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
+from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.control_plane_facts import NotObservedError
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
+from kubectl_upgrade.simulation.kubelet_config import shared_config
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.world import FactOutput
@@ -97,11 +98,10 @@ def _kubeadm(_: ModelCluster, node: Node) -> list[str]:
 
 
 def _kubelet_settings(cluster: ModelCluster, node: Node) -> list[str]:
-    config = cluster.store.find(CONFIG_MAPS, "kubelet-config", objects.KUBE_SYSTEM)
-    rendered = config["data"]["kubelet"] if config else ""
+    rendered = shared_config(cluster)
     texts = {"config": node.kubelet.former_settings or rendered, "rendered": rendered}
     told = [f"{name} {b64encode(text.encode()).decode()}" for name, text in texts.items()]
-    return [*told, "changed 0", f"runtime {objects.RUNTIME}"]
+    return [*told, f"changed {node.kubelet.written:.0f}", f"runtime {objects.RUNTIME}"]
 
 
 def _kubeadm_objects(cluster: ModelCluster, _: Node) -> list[str]:
@@ -258,7 +258,8 @@ def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
     if saved is None:
         return []
     config_maps = (f"config-map {of} {_encoded(config_map)}" for of, config_map in saved.config_maps.items())
-    return [*config_maps, *control_plane_facts.saved_manifests(saved)]
+    workloads = (f"workload {of} {_encoded(workload)}" for of, workload in saved.workloads.items())
+    return [*config_maps, *workloads, *control_plane_facts.saved_manifests(saved)]
 
 
 # one disk, as most nodes have

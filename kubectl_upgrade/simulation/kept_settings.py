@@ -11,7 +11,13 @@ from kubectl_upgrade.simulation.store import copy_json
 
 
 def kept_settings(node: Node) -> set[str]:
-    """The settings that keep-settings has recorded here in this run."""
+    """The settings that keep-settings has recorded here in this run, and the edits that the node has found itself."""
+    found = node.kubelet_baseline.edits if node.kubelet_baseline else ()
+    return planned_settings(node) | {f"kubelet/{name}" for name in found}
+
+
+def planned_settings(node: Node) -> set[str]:
+    """The arguments of keep-settings on this node in this run."""
     return {arg for unit in node.units.values() if unit.action == "keep-settings" for arg in unit.args}
 
 

@@ -13,6 +13,7 @@ from kubectl_upgrade.simulation.kept_settings import (
     kept_settings,
     without_dropped_gates,
 )
+from kubectl_upgrade.simulation.kubelet_config import write_config
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.objects import CRI_SOCKET, DNS_RESOURCES, KUBE_SYSTEM, RUNTIME
 from kubectl_upgrade.simulation.quorum import require_quorum
@@ -61,7 +62,7 @@ async def apply(action: Action, version: str, patches: str, ignored: str, *pins:
     async with action.phase("upload-config"):
         await wait_for_api(action)
         cluster.configuration.version = target
-        cluster.publish_configuration()
+        cluster.publish_configuration(keep=("kubelet-config",))  # kubeadm uploads the settings that it has read
     await _kubelet_config(action, target)
     if not emulated_by(action, pins):
         await _add_ons(action, target)
@@ -320,6 +321,7 @@ def renew_kubelet_settings(action: Action, target: Version) -> None:
     kubelet = action.node.kubelet
     if action.node.control_plane:  # ControlPlaneKubeletLocalMode
         kubelet.conf_via_endpoint = False
+    write_config(action.cluster, action.node)
     kubelet.fail_cgroup_v1 = action.cluster.configuration.fail_cgroup_v1
     kubelet.gates = list(action.cluster.configuration.kubelet_gates)
     kubelet.kubeadm_flags = without_dropped_gates(action.node, _cleaned_flags(action.node, target))

@@ -17,7 +17,7 @@ from kubectl_upgrade.simulation.releases import (
     kubeadm_flags,
     unknown_flags,
 )
-from kubectl_upgrade.world import FactOutput, Json
+from kubectl_upgrade.world import FactOutput, Fence, Json
 
 # of a node that nobody has updated for some weeks: NAME OLD NEW
 OS_UPDATES = (
@@ -81,7 +81,11 @@ class Kubelet:
     instance_config: bool = False
     """does instance-config.yaml exist, in which kubeadm has kept the container runtime's socket since 1.34?"""
     former_settings: str = ""
-    """its config.yaml, if kubelet-config was changed since kubeadm wrote that"""
+    """its config.yaml, if that differs from kubelet-config because either was edited"""
+    written: float = 0
+    """when a run last wrote manual edits to that file, in seconds since 1970"""
+    backup: str = ""
+    """the copy of the previous config.yaml"""
     log: tuple[str, ...] = ()
     container_logs: dict[str, str] = field(default_factory=dict)
     """the last line that the containers with each name have logged"""
@@ -98,6 +102,21 @@ class Kubelet:
             "/var/lib/kubelet/kubeadm-flags.env": self.kubeadm_flags,
             "/etc/default/kubelet": self.extra_flags,
         }
+
+
+@dataclass(slots=True, kw_only=True)
+class KubeletBaseline:
+    """What a run has recorded on a node to tell manual edits of config.yaml from changes of kubelet-config."""
+
+    shared: str
+    """kubelet-config as the run has found it"""
+    outdated: str
+    """config.yaml, if an operator had changed kubelet-config since it was written"""
+    is_current: bool
+    """nobody had changed kubelet-config since then"""
+    edits: set[str] = field(default_factory=set)
+    """the fields that were kept when the file was last written"""
+    is_backed_up: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -135,7 +154,11 @@ class SavedState:
     configuration: Configuration
     config_maps: Mapping[str, Json]
     """kubeadm's ConfigMaps by name; empty when they could not be saved"""
+    workloads: Mapping[str, Json] = field(default_factory=dict)
+    """CoreDNS and kube-proxy, by names such as deployments/coredns"""
     dns_resources: Json
+    kubelet_settings: str = ""
+    """like `Kubelet.former_settings`"""
     uploads: bool = False
     kubeadm_flags: tuple[str, ...]
 
@@ -147,6 +170,7 @@ class Unfinished:
     manifests: Mapping[str, Manifest]
     kubelet: Version
     fail_cgroup_v1: bool
+    kubelet_settings: str
     kubeadm_flags: tuple[str, ...]
     started: bool = False
     """the kubelet was started with the new files"""
@@ -159,6 +183,7 @@ class Unfinished:
             manifests={component: static.manifest for component, static in node.static_pods.items()},
             kubelet=node.packages["kubelet"],
             fail_cgroup_v1=node.kubelet.fail_cgroup_v1,
+            kubelet_settings=node.kubelet.former_settings,
             kubeadm_flags=tuple(node.kubelet.kubeadm_flags),
         )
 
@@ -192,6 +217,8 @@ class Node(NodeWithHelper):
     """kubeadm, kubelet, kubectl → version on disk"""
     repository: str
     """the minor that the package repository serves: v1.34; none if it serves several"""
+    kubelet_baseline: KubeletBaseline | None = None
+    """it lasts as long as the run's units"""
     family: str = "apt"
     held: list[str] = field(default_factory=lambda: list(KUBERNETES_PACKAGES))
     changed_files: list[str] = field(default_factory=list)
@@ -302,6 +329,13 @@ class Node(NodeWithHelper):
     work: list[asyncio.Task[None]] = field(default_factory=list)
     """tasks that a reboot cancels: actions, and static pods that the kubelet replaces"""
 
+    def release(self, fence: Fence) -> bool:
+        """Also remove the run's directory."""
+        is_released = super().release(fence)
+        if not self.units:
+            self.kubelet_baseline = None
+        return is_released
+
     def put_back(self) -> None:
         """Restore what was on the disk before an unfinished replacement."""
         before, self.unfinished = self.unfinished, None
@@ -312,6 +346,7 @@ class Node(NodeWithHelper):
             if self.kubelet_package == before.kubelet:
                 self.kubelet_package = None
             self.kubelet.fail_cgroup_v1 = before.fail_cgroup_v1
+            self.kubelet.former_settings = before.kubelet_settings
             self.kubelet.kubeadm_flags = list(before.kubeadm_flags)
 
     @property

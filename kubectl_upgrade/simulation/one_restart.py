@@ -17,6 +17,7 @@ from kubectl_upgrade.simulation.kubeadm import (
     renew_kubelet_settings,
     wait_for_api,
 )
+from kubectl_upgrade.simulation.kubelet_config import write_config
 from kubectl_upgrade.simulation.node import Manifest, Node, Unfinished
 from kubectl_upgrade.simulation.packages import install_kubelet
 from kubectl_upgrade.simulation.quorum import require_quorum
@@ -93,7 +94,7 @@ async def renew_files(action: Action, patches: str, *files: str) -> None:
     for component in manifests:
         node.static_pods[component].by_hand, node.static_pods[component].not_yet = [], []
     if "kubelet" in files:
-        node.kubelet.former_settings = ""
+        write_config(action.cluster, node)
     if "certificates" in files:
         start = action.cluster.epoch + timedelta(days=365)
         now = start + timedelta(seconds=action.cluster.now)
@@ -105,6 +106,7 @@ async def restore_control_plane(action: Action, backup: str, version: str, famil
     del family
     node, saved = action.node, action.node.saved_states[backup]
     manifests = await _saved_manifests(action, backup, version, pins)
+    write_config(action.cluster, node, saved.kubelet_settings)
     node.kubelet.fail_cgroup_v1 = saved.configuration.fail_cgroup_v1
     node.kubelet.kubeadm_flags = list(saved.kubeadm_flags)
     await _exchange(action, manifests, saved.version)

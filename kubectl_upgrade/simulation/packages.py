@@ -8,6 +8,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
+from kubectl_upgrade.simulation.kubelet_config import record_baseline
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION, RELEASES, unknown_flags
 
@@ -60,6 +61,7 @@ async def pull_images(action: Action, version: str, repository: str, etcd: str, 
     """Pull the images for a node of this role. The images that the cluster pins are there already."""
     del pins
     node, cluster, wanted = action.node, action.cluster, Version.parse(version)
+    record_baseline(cluster, node)
     missing_etcd_tags = {etcd} - {"none", "external", cluster.configuration.etcd_tag} - node.etcd_images
     async with action.phase("pull"):
         if wanted not in node.fetched and node.packages["kubeadm"] != wanted:

@@ -4,8 +4,9 @@ from copy import deepcopy
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import Action
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
+from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.kept_settings import give_dns_resources
+from kubectl_upgrade.simulation.kubelet_config import write_config
 from kubectl_upgrade.simulation.node import SavedState
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set, roll_out_deployment
@@ -13,6 +14,7 @@ from kubectl_upgrade.simulation.store import copy_json
 from kubectl_upgrade.world import Json
 
 _CONFIG_MAPS = ("kubeadm-config", "kubelet-config", "kube-proxy", "coredns")
+_WORKLOADS = {"deployments/coredns": DEPLOYMENTS, "daemonsets/kube-proxy": DAEMON_SETS}
 
 
 def current_state(action: Action) -> SavedState:
@@ -33,7 +35,14 @@ def current_state(action: Action) -> SavedState:
             for name in _CONFIG_MAPS
             if node.admin_conf and (config_map := action.cluster.store.find(CONFIG_MAPS, name, KUBE_SYSTEM))
         },
+        workloads={
+            name: copy_json(workload)
+            for name, collection in _WORKLOADS.items()
+            if node.admin_conf
+            and (workload := action.cluster.store.find(collection, name.partition("/")[2], KUBE_SYSTEM))
+        },
         dns_resources=_dns_resources(action),
+        kubelet_settings=node.kubelet.former_settings,
         uploads=bool(node.uploads),
         kubeadm_flags=tuple(node.kubelet.kubeadm_flags),
     )
@@ -80,6 +89,7 @@ async def restore_kubelet_settings(action: Action, backup: str) -> None:
     node = action.node
     async with action.phase("put"):
         await action.takes(0.2)
+        write_config(action.cluster, node, node.saved_states[backup].kubelet_settings)
         node.kubelet.fail_cgroup_v1 = node.saved_states[backup].configuration.fail_cgroup_v1
         node.kubelet.kubeadm_flags = list(node.saved_states[backup].kubeadm_flags)
 

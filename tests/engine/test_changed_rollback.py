@@ -198,14 +198,13 @@ async def test_coredns_keeps_its_resources():
 
 
 @pytest.mark.slow
-async def test_a_workers_own_kubelet_settings_are_kept():
-    """A control plane gets its config.yaml from its backup."""
+async def test_a_nodes_own_kubelet_settings_are_kept():
     operator, _, _ = await upgraded(1, 2)
     shared = operator.model.store.find(CONFIG_MAPS, "kubelet-config", KUBE_SYSTEM)["data"]["kubelet"]
     for name in ("cp1", "w2"):
         operator.model.nodes[name].kubelet.former_settings = f"{shared}maxPods: 200\n"
     plan = await rollback_plan(operator)
     keep = stage_named(plan.hops[0], "keep-settings")
-    assert (keep.targets, *keep.steps_of(KeepSettings)) == (("w2",), KeepSettings(settings=("kubelet/maxPods",)))
+    assert (keep.targets, *keep.steps_of(KeepSettings)) == (("cp1", "w2"), KeepSettings(settings=("kubelet/maxPods",)))
     await operator.apply(plan)
     assert str(operator.model.nodes["w2"].kubelet.version) == FROM

@@ -28,7 +28,7 @@ def stages(plan: Plan) -> list[str]:
 async def test_changed_settings_reach_all_nodes_once() -> None:
     operator = Operator(with_new_settings())
     plan = await planned(operator, RECONFIGURE)
-    assert stages(plan) == ["prepare", "backup", "trial", "control-planes", "workers"]
+    assert stages(plan) == ["keep-settings", "prepare", "backup", "trial", "control-planes", "workers"]
     assert {entry.diff for entry in plan.preflight if entry.check == "reconfiguration"} == {
         ("+ --event-ttl: 2h",),
         ("+ maxPods: 200",),
@@ -92,7 +92,15 @@ async def test_both_take_one_restart() -> None:
 async def test_updates_of_the_operating_system_go_along() -> None:
     operator = Operator(with_new_settings())
     plan = await planned(operator, replace(RECONFIGURE, maintenance=Maintenance(updates="security")))
-    assert stages(plan) == ["prepare-updates", "prepare", "backup", "trial", "control-planes", "workers"]
+    assert stages(plan) == [
+        "prepare-updates",
+        "keep-settings",
+        "prepare",
+        "backup",
+        "trial",
+        "control-planes",
+        "workers",
+    ]
     assert all(stage_named(plan.hops[0], name).steps_of(DrainNode) for name in ("control-planes", "workers"))
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
