@@ -33,6 +33,16 @@ hops:
 - from: v1.36.3
   to: v1.36.3
   stages:
+  # cp1, cp2, cp3, w1, w2, control planes one at a time, workers 20 at a time: preserve settings that kubeadm would overwrite.
+  - stage: keep-settings
+    targets: [cp1, cp2, cp3, w1, w2]
+    workersInParallel: true
+    steps:
+    - do: keep-settings
+      with:
+        settings: []
+        regenerated:
+        - kubelet/maxPods
   # All 5 nodes, control planes one at a time, workers 2 at a time: test that the new kubelet starts; test pod networking before any change.
   - stage: prepare
     targets: all
@@ -130,4 +140,4 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
 # Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:
-# PDqWHCJDGjWxLSkOAMQQYBOQLyExIzLFBQDLZGEPAFRjXXKVKGVzYzUJGLXZSRNCOkEUHYQKYGqWzCzIKzqzRzHONMzxPzXBkEKAJKyOWQBWERDBHETZxRKIRVQEOzKLCKFJGPERxyQAUVPSEPyZUMJYFOjKVACGVGIHBOOqxxKWzWTWqqSKjYFJRYCRBVYxqBREzAOISPzCxGVRYYqLNADTXZYYMxWZjGPAFxCNHkHKEqkFyIOGRjzZKVSZGZAKzKNOLTWAMPFXAMGxyyUCYJAPkONXFxRVYHLHQDYFDBBTSWRPLxXARjGNGGLDxQFBDBxDLPIPzQIEWjBRISkTJQWNBWPNDCTKPyZDRBDCXGSSVjkKLBLQDHPQJxHZRPZAJWVzXUkJNLYZMXRDTxTBFqIzyAxSIzqzWRzPQqVGkkPQTyIFHBjTIxA
+# PDqWHCJDGjWxLTLOYMQAZQHRKyUkJqZGGAMOEQYyAjGLkxJSJVUjPPTyZGNOzZFQNIxZEREKQXQPOzqZIXXzRYkqVXXkxOkjqFEqKMDETFUDOAABTDqJQyDCIVITIGzKJNSJyLBXEPqxMZGGRRXKAXYjyBLBGLQSKAYCMZCKUxzFzZJGMXZZyKGZNDGEGACCkyAPxQFqLkSHUPLzXZPVUTqKEUEUjjNQUEHAOQDDCRWFAJIJMGEIHNNOKBRqUjJDPkjKMzXEYICDjZKCIqPNPTDXYKVQDRzZTqRxxKTRKANLHIyyjVIYTEIzqQLjDRXFNDLPIOqTBSAUzyYEyCLWjPJYWUCKSLVAJUFEqVHjQVVUHqRFzBQOOUGqNTVQQNEJjSJQZLKPkKKJQyKZRSPxWOLNGjXIVAIHSXAFzJDBWYOBPyZJqORZSZLqVYGDRSIJzxQOIkXSWqIzKBjDIqqPqXMjHNSzSQUG
