@@ -96,7 +96,7 @@ class ReplaceControlPlane(OneRestart):
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
         yield from kubeadm.SOCKET_MIGRATION
         yield from _replace_static_pods(self, site)
-        yield from (kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
+        yield from (*kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
         yield from packages.install_kubelet(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
@@ -179,7 +179,7 @@ class RestoreControlPlane(RestoreStaticPods):
 
     def effects(self, site: Site) -> Effects:
         yield from one_restart(site.configuration, hold=self.hold_connections)
-        yield from (kubeadm.MANIFESTS, kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
+        yield from (kubeadm.MANIFESTS, *kubeadm.KUBELET_SETTINGS, kubelet_binary(site.packages))
         yield kubeadm.SOCKET_ANNOTATION
         yield from packages.install_kubelet(site.packages, self.version)
 

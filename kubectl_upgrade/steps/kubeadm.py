@@ -45,7 +45,7 @@ class KubeadmUpgrade(Step):
 
     def kubeadm_effects(self, site: Site) -> Effects:
         """What both commands change."""
-        yield from (kubeadm.KUBELET_SETTINGS, kubeadm.KUBEADM_BACKUPS, kubeadm.SOCKET_ANNOTATION)
+        yield from (*kubeadm.KUBELET_SETTINGS, kubeadm.KUBEADM_BACKUPS, kubeadm.SOCKET_ANNOTATION)
         if not site.is_control_plane:
             return
         if self.emulated == "none":

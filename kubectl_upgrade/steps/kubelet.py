@@ -93,7 +93,7 @@ class ReplaceKubelet(Step):
 
     def effects(self, site: Site) -> Effects:
         yield from kubelet_replacement()
-        yield from (kubelet_binary(site.packages), kubeadm.KUBELET_SETTINGS)
+        yield from (kubelet_binary(site.packages), *kubeadm.KUBELET_SETTINGS)
         again = kubeadm.upgrade("node", site.patches, note=kubeadm.ON_A_COPY)
         yield from only("if the prepared files are out of date", *again, kubeadm.SOCKET_ANNOTATION)
 

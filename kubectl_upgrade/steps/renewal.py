@@ -53,7 +53,7 @@ class ReconfigureNode(Renewal):
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
-        yield from (*kubeadm.SOCKET_MIGRATION, kubeadm.KUBELET_SETTINGS)
+        yield from (*kubeadm.SOCKET_MIGRATION, *kubeadm.KUBELET_SETTINGS)
         if not site.is_control_plane:
             yield from kubelet_replacement()
             return

@@ -67,7 +67,7 @@ class RestoreKubeletSettings(FromBackup):
     """
 
     def effects(self, site: Site) -> Effects:
-        yield kubeadm.KUBELET_SETTINGS
+        yield from kubeadm.KUBELET_SETTINGS
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         return Action(self.NAME, (self.backup_of(target),), 300)

@@ -57,6 +57,9 @@ def test_a_plan_with_default_options_has_no_departure(name):
 def test_every_valid_edit_of_a_stage_changes_the_first_screen(name):
     plan = example(name)
     (hop,) = plan.hops
+    # the default plan has no keep-settings, so that stage is listed as added wherever it is
+    hop = replace(hop, stages=tuple(stage for stage in hop.stages if stage.stage != "keep-settings"))
+    plan = replace(plan, hops=(hop,))
     file, unedited = write(plan).encode(), (departures(plan), overview(plan))
     edited = (replace(plan, hops=(replace(hop, stages=stages),)) for stages in edits_of(hop.stages, edits_of_stage))
     valid = [one for one in edited if not check(one)]

@@ -9,8 +9,9 @@ CERTIFICATES = (file("/etc/kubernetes/pki/", "renews certificates, but no CA"), 
 # only kubeadm v1.29 does this, in createSuperAdminKubeConfig of cmd/kubeadm/app/phases/upgrade/postupgrade.go
 ADMIN_BACKUPS = file("/etc/kubernetes/{admin,super-admin}.conf.backup", "temporary, while kubeadm splits admin.conf")
 RENEWAL = (command("kubeadm certs renew all", ON_A_COPY), *CERTIFICATES)
-KUBELET_SETTINGS = file(
-    "/var/lib/kubelet/{config.yaml,config.yaml.upgrade-cp-backup,instance-config.yaml,kubeadm-flags.env}"
+KUBELET_SETTINGS = (
+    file("/var/lib/kubelet/{config.yaml,instance-config.yaml,kubeadm-flags.env}"),
+    file("/var/lib/kubelet/config.yaml.upgrade-cp-backup", "the previous file"),
 )
 KUBEADM_BACKUPS = file("/etc/kubernetes/tmp/", "kubeadm's backups")
 HEALTH_CHECK = api("{create,delete}", "jobs", "kube-system/upgrade-health-check*")
