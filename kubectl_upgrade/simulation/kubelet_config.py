@@ -36,7 +36,7 @@ def write_config(cluster: ModelCluster, node: Node, text: str = "") -> None:
     kubelet, baseline = node.kubelet, record_baseline(cluster, node)
     if not baseline.is_backed_up:
         kubelet.backup, baseline.is_backed_up = kubelet.former_settings or baseline.shared, True
-    edits = _edits(node, baseline) if kubelet.former_settings else {}
+    edits = _edits(node, baseline, _fields(shared_config(cluster))) if kubelet.former_settings else {}
     baseline.edits = set(edits)
     if edits:
         fields = _fields(text or shared_config(cluster)) | edits
@@ -45,14 +45,14 @@ def write_config(cluster: ModelCluster, node: Node, text: str = "") -> None:
     kubelet.former_settings = text
 
 
-def _edits(node: Node, baseline: KubeletBaseline) -> dict[str, Any]:
+def _edits(node: Node, baseline: KubeletBaseline, now: dict[str, Any]) -> dict[str, Any]:
     """The fields to keep, with their values. A field that stays deleted has None."""
     here, shared, outdated = map(_fields, (node.kubelet.former_settings, baseline.shared, baseline.outdated))
     recorded = planned_settings(node)
     is_reviewed = any(name.startswith("regenerate=") for name in recorded)
 
     def is_edited(name: str) -> bool:
-        if here.get(name) == shared.get(name) or f"regenerate=kubelet/{name}" in recorded:
+        if here.get(name) in (shared.get(name), now.get(name)) or f"regenerate=kubelet/{name}" in recorded:
             return False
         if name not in here:
             return baseline.is_current

@@ -58,7 +58,8 @@ def test_an_unedited_node_has_no_edits_in_an_upgrade_and_its_rollback(node, obje
     save_backup(node)
     node.must(RECORD)
     use_version(node, objects, "v1.34.3")
-    assert "keeps" not in node.must(IN_PLACE)
+    for _ in range(2):  # like replace-control-plane and kubeadm-apply
+        assert "--patches" not in node.must(IN_PLACE)
     assert "ElasticIndexedJob" not in files(node)
     assert before.startswith(node.file(BACKUP).read_text())
 

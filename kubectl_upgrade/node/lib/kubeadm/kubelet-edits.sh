@@ -1,9 +1,9 @@
 # Find the manual edits of this node's config.yaml at the moment when it is replaced. A plan names only those that it has seen.
 #
-# A field is an edit if it differs from kubelet-config as the run has found it, so changes of that ConfigMap during the run, and
-# those of a new kubeadm, are still rolled out. The exceptions are the fields that the plan lets kubeadm regenerate, and those in a
-# patch that is newer than the file. If the plan regenerates none, a kubelet-config that is newer than the file takes precedence
-# for the fields that it sets.
+# A field is an edit if it differs from kubelet-config both as the run has found it and as it is now, so changes of that
+# ConfigMap during the run, and those of a new kubeadm, are still rolled out. The exceptions are the fields that the plan lets kubeadm
+# regenerate, and those in a patch that is newer than the file. If the plan regenerates none, a kubelet-config that is newer than the
+# file takes precedence for the fields that it sets.
 
 include dropped-gates kubelet-args kubelet-config kubelet-sources yaml
 
@@ -41,6 +41,12 @@ _settings() {
     print_lines "$fields" | sed -E '/^(apiVersion|kind|containerRuntimeEndpoint): /d; /^[^ ]* (null|"0s"|\{\})$/d'
 }
 
+# Print those of the ConfigMap on stdin. Returns 1 if that is an error message instead.
+_shared_settings() {
+    local text
+    text=$(yaml_value - data/kubelet) && printf '%s\n' "$text" | _settings -
+}
+
 # _last_write IGNORED: print when the ConfigMap on stdin was last changed by a field manager that this pattern does not match.
 _last_write() {
     parse_yaml - 'END {
@@ -60,14 +66,13 @@ _is_before() {
 #   current               nobody has changed kubelet-config since then, so a field that the file lacks was deleted from it
 # Returns 1 if the ConfigMap cannot be read.
 record_kubelet_baseline() {
-    local config_map text shared
+    local config_map shared
     if [ -e "$_baseline" ] && ! in_prepare; then
         return 0
     fi
     [ -f "$kubeadm_kubelet_config" ] || return 1
     config_map=$(kubelet_config_map)
-    text=$(printf '%s\n' "$config_map" | yaml_value - data/kubelet) || return 1
-    shared=$(printf '%s\n' "$text" | _settings -) || return 1
+    shared=$(printf '%s\n' "$config_map" | _shared_settings) || return 1
     (
         umask 077
         {
@@ -83,10 +88,13 @@ record_kubelet_baseline() {
 
 # _compare_with_baseline SETTINGS: print `edited NAME` or `superseded NAME` for each field that differs from kubelet-config.
 _compare_with_baseline() {
+    local now
+    now=$(kubelet_config_map | _shared_settings)
     {
         cat "$_baseline" 2>/dev/null
+        print_lines "$now" | sed 's/^/now /'
         print_lines "$1" | sed 's/^/here /'
-    } | awk -v file="$regenerated_fields" '
+    } | awk -v has_now="${now:+1}" -v file="$regenerated_fields" '
         BEGIN { while ((getline line <file) > 0) { regenerated[line] = 1; reviewed = 1 } }
         $1 == "current" { current = 1; next }
         { name = substr($2, 1, length($2) - 1); names[name] = 1; field[$1, name] = substr($0, length($1 $2) + 3) }
@@ -94,6 +102,7 @@ _compare_with_baseline() {
             for (name in names) {
                 here = field["here", name]; shared = field["shared", name]
                 if (here "" == shared "" || name in regenerated || (here == "" && !current)) continue
+                if (has_now && here "" == field["now", name] "") continue
                 print (!reviewed && shared != "" && here != "" && here "" == field["outdated", name] "" ? "superseded" : "edited"), name
             }
         }' | sort
@@ -121,7 +130,7 @@ find_kubelet_edits() {
         if [ -n "$settings" ] && ! record_kubelet_baseline; then
             info "cannot read the ConfigMap kubelet-config to find manual edits, so $kubeadm_kubelet_config keeps all of its values"
         fi
-        differences=$(_compare_with_baseline "$settings")
+        [ -z "$settings" ] || differences=$(_compare_with_baseline "$settings")
     fi
     names=$({
         yaml_keys "$planned_fields"
