@@ -18,7 +18,12 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.workers import left_out_of
 
 # check → its result if a drain cannot finish, or takes a workload down
-_DRAIN_PROBLEMS = {"disruption-budgets": "blocker", "unmanaged-pods": "blocker", "only-worker": "warn"}
+_DRAIN_PROBLEMS = {
+    "disruption-budgets": "blocker",
+    "unmanaged-pods": "blocker",
+    "local-data": "blocker",
+    "only-worker": "warn",
+}
 
 
 def undrained_nodes(options: Options, facts: Facts) -> frozenset[str]:
