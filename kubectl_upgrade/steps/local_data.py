@@ -32,7 +32,7 @@ async def check_drain(context: StepContext, on_node: Sequence[Json]) -> list[Los
     has_host_paths = any(volume.is_unpinned_host_path for volume in persistent) or any(
         volume.kind == "hostPath" for pod in pods for volume in pod.local_volumes
     )
-    nodes = await read_nodes(context.cluster) if has_host_paths else ()
+    nodes = await context.replicas.immovable.current_nodes() if has_host_paths else ()
     losses = LocalData(pods, nodes, known).losses({context.node.name})
     if blocking := [loss for loss in losses if loss.blocks(context.consent)]:
         # The advice depends on where the other replicas run.
@@ -62,7 +62,7 @@ async def begin_rollout(context: StepContext, uid: str, version: Version) -> Non
     }
     deleted = machines.replaced(version, skipped={group.uid for group in machines.groups} - own)
     pods, volumes = await read_moving_pods(context.cluster, {}), await read_volumes(context.cluster)
-    for unread in (pods, volumes):
+    for unread in (pods, volumes, *map(Unknown, machines.unread)):
         if isinstance(unread, Unknown) and not context.consent.rollouts_skip_unread:
             message = f"could not judge the claims and volumes on the Machines to be deleted: {unread.reason}"
             raise UnacceptedLossError(message, fix="correct that, then run apply again")

@@ -17,11 +17,12 @@ from kubectl_upgrade.world import Clock, Cluster
 
 # Labels and taints rarely change, and an outdated answer only changes the order of evictions.
 _FRESH_SECONDS = 60
+_CURRENT_SECONDS = 2
 
 
 @dataclass(slots=True)
 class ImmovablePods:
-    """Lists nothing until it is asked, which only a claim or the last replica of a workload makes necessary."""
+    """Lists nothing until it is asked, which only a claim, a hostPath or a last replica makes necessary."""
 
     cluster: Cluster
     clock: Clock
@@ -58,12 +59,17 @@ class ImmovablePods:
                 self._destinations = Destinations(self._nodes, self._volumes)
             return self._volumes
 
+    async def current_nodes(self) -> tuple[NodeObject, ...]:
+        """At most a few seconds old, so that drains which start together share one list."""
+        await self._refresh((), _CURRENT_SECONDS)
+        return self._nodes
+
     async def may_have_autoscaler(self) -> bool:
         """The cluster autoscaler and Karpenter find the machine of a Node by its providerID."""
         await self._refresh(())
         return any(node.provider_id for node in self._nodes)
 
-    async def _refresh(self, claims: tuple[str, ...]) -> None:
+    async def _refresh(self, claims: tuple[str, ...], nodes_fresh_seconds: float = _FRESH_SECONDS) -> None:
         async with self._one_at_a_time:
             now = self.clock.monotonic()
             # the volume of a bound claim never changes
@@ -71,6 +77,6 @@ class ImmovablePods:
             if has_new_claim and now - self._volumes_read_at > _FRESH_SECONDS:
                 self._volumes, self._volumes_read_at = await read_volumes(self.cluster), now
                 self._destinations = Destinations(self._nodes, self._volumes)
-            if now - self._nodes_read_at > _FRESH_SECONDS:
+            if now - self._nodes_read_at > nodes_fresh_seconds:
                 self._nodes, self._nodes_read_at = await read_nodes(self.cluster), now
                 self._destinations = Destinations(self._nodes, self._volumes)
