@@ -1,5 +1,7 @@
 """A drain waits for pods whose work an eviction would lose."""
 
+from dataclasses import replace
+
 import pytest
 
 from kubectl_upgrade.facts.controllers import read_controllers
@@ -52,9 +54,12 @@ async def test_a_ci_pod_blocks_only_a_released_plan():
 
 
 @pytest.mark.slow
-async def test_the_waiver_counts_for_pods_that_start_after_the_plan():
+@pytest.mark.parametrize("is_stored_waiver", [False, True], ids=["--may-lose", "a stored waiver"])
+async def test_a_namespace_or_a_stored_waiver_covers_pods_that_start_after_the_plan(is_stored_waiver):
     operator, pods = small(), []
-    plan = await operator.plan(options=options(waivers=waivers("unmanaged-pods")))
+    plan = await operator.plan(options=options(may_lose=("shop",)))
+    if is_stored_waiver:
+        plan = with_drains(replace(plan, may_lose=(), waivers=waivers("unmanaged-pods")), unmanaged_pods="delete")
     when_stage_begins(
         operator,
         "workers",

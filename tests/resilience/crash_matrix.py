@@ -154,6 +154,7 @@ def _middle(points: Sequence[Point], begin: int, end: int) -> int:
 
 def run_case(case: Case) -> str:
     """Why the case failed, or an empty string."""
+    undisturbed(case.control_planes, case.to)  # it needs a loop of its own, so fill its cache first
     try:
         return loop.run(_run_scenario(case))
     except Exception as bug:  # noqa: BLE001 - a broken case must not hide the others
