@@ -175,6 +175,10 @@ def test_the_new_kubelet_is_tried_with_the_file_that_it_will_read(node):
     assert done.code == 1
     assert f"What to do: correct featureGates in {OWN} on this node" in done.text
     start_with(node, f"--config={KUBEADMS}")
+    # this kubeadm ignores patches, so it would lose the file's own values
+    done = node.act("try-kubelet", "v1.35.4", "none")
+    assert (done.code, "address, maxPods" in done.text) == (1, True)
+    node.write(KUBEADMS, "maxPods: 55\nhealthzPort: 10248\n")
     assert node.act("try-kubelet", "v1.35.4", "none").code == 0
 
 
