@@ -350,7 +350,9 @@ def _etcd(plan: Plan, report: RunReport) -> Iterator[tuple[datetime, int]]:
     at_once = {name for name, step in STEPS.items() if issubclass(step, OneRestart)}
     by_kubeadm = {name for name, step in STEPS.items() if issubclass(step, KubeadmUpgrade)}
     # a new kubelet may restart the static pods
-    stopping = {name for name, step in STEPS.items() if step.RESTARTS & {"etcd", "kubelet", "machine"}}
+    stopping = {
+        name for name, step in STEPS.items() if step.RESTARTS & {"etcd", "machine"} or "kubelet" in step.CHANGES
+    }
     # after a single restart, kubeadm finds the static pods up to date
     replaced = {(work.stage, work.target) for work in works if work.step in at_once}
     for work in sorted(works, key=lambda work: work.began):

@@ -79,7 +79,7 @@ class ReconfigureNode(Renewal):
     "renew certificates in one restart",
     work="kubeadm",
     seconds=15,
-    restarts={"etcd", "control-plane"},
+    restarts={"etcd", "control-plane", "kubelet"},
     software="other",
     requires=None,
     undo=PUTS_ITSELF_BACK,

@@ -87,7 +87,7 @@ class RestoreStaticPods(FromBackup, OneRestart):
     "restore the control plane",
     work="kubeadm",
     seconds=15,
-    restarts={"etcd", "control-plane"},
+    restarts={"etcd", "control-plane", "kubelet"},
     software="other",
     requires=None,
     undo=PUTS_ITSELF_BACK,

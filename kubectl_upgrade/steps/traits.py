@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.renewal import ReconfigureNode
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import FromBackup
 
@@ -25,6 +26,11 @@ def restarts_anything(step: Step) -> bool:
 def restarts_static_pods(step: Step) -> bool:
     """On a control plane, it replaces etcd or another static pod."""
     return bool(step.RESTARTS & {"etcd", "control-plane"})
+
+
+def restarts_kubelet(step: Step) -> bool:
+    """It may restart the kubelet, which then admits the node's pods again."""
+    return "kubelet" in step.RESTARTS
 
 
 def restarts_machine(step: Step) -> bool:
@@ -50,6 +56,11 @@ def installs_kubelet(step: Step) -> bool:
 def changes_kubelet(step: Step) -> bool:
     """It installs the kubelet of the hop, or starts it."""
     return installs_kubelet(step) or "kubelet" in step.CHANGES
+
+
+def starts_changed_kubelet(step: Step) -> bool:
+    """It restarts the kubelet with another binary or configuration file."""
+    return restarts_kubelet(step) and (changes_kubelet(step) or isinstance(step, ReconfigureNode))
 
 
 def changes_only_kubelet(step: Step) -> bool:

@@ -164,11 +164,11 @@ def test_etcd_members_may_move_first(three: str) -> None:
     ("old", "new", "message"),
     [
         (WAIT_ETCD, "", "wait-etcd"),
-        ("    - {do: mark-node}\n", "", "move-etcd"),
+        ("    - {do: mark-node}\n", "", "not marked"),
         (
             "    steps:\n    - {do: mark-node}",
             "    parallel: true\n    steps:\n    - {do: mark-node}",
-            "move-etcd",
+            "in parallel",
         ),
         ("version: v1.34.4, tag", "version: v1.35.4, tag", "v1.35.4"),
         ("version: v1.34.4, tim", "version: v1.35.4, tim", "v1.35.4"),

@@ -11,7 +11,7 @@ from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.containerd import InstallContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import ReplaceKubelet, RestartKubelet
+from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver, ReplaceKubelet, RestartKubelet
 from kubectl_upgrade.steps.maintenance import RebootNode, WaitMachine
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
@@ -21,7 +21,9 @@ from kubectl_upgrade.steps.traits import (
     is_a,
     needs_drain,
     restarts_anything,
+    restarts_kubelet,
     restarts_static_pods,
+    starts_changed_kubelet,
     upgrades_in_one_restart,
 )
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd, WaitNode
@@ -54,13 +56,19 @@ def _followers(stage: ResolvedStage, step: Step, settled: tuple[type[Step], ...]
         return (RebootNode,)  # running containers keep the old shim
     if needs_drain(step):
         return (WaitMachine, *settled)
-    if "kubelet" in step.RESTARTS:
+    if restarts_kubelet(step) and not _verifies_kubelet(step):
         return (WaitNode, *settled)
     if installs_kubelet(step):
         return (RestartKubelet,)
     if isinstance(step, KubeadmUpgrade) and stage.stage.has(upgrades_in_one_restart):
         return ()
     return settled if restarts_static_pods(step) else ()
+
+
+def _verifies_kubelet(step: Step) -> bool:
+    """The same kubelet starts again, and the step's own action waits for it, or for the static pods that it starts."""
+    waits = restarts_static_pods(step) or isinstance(step, KubeletViaEndpoint | KubeletViaOwnApiserver)
+    return waits and not starts_changed_kubelet(step)
 
 
 def pairs_are_closed(resolved: ResolvedPlan) -> Iterator[Problem]:
