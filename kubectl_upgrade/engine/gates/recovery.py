@@ -107,7 +107,7 @@ class Recovery:
                 if unanswered_seconds >= API_PATIENCE_SECONDS:
                     raise
             else:
-                run.raise_if_stopped(self.consequence)
+                run.raise_if_stopped(self.consequence, self.node)
                 return
 
             remaining = self._remaining()
@@ -159,9 +159,9 @@ class Recovery:
         async def first_problem() -> str | None:
             nonlocal quiet_until
             due_at = self._compared_at + self._shortest_interval()
-            while clock.monotonic() < due_at and not run.stop.reason:
+            while clock.monotonic() < due_at and not run.stop.applies_to(self.node):
                 await clock.sleep(min(due_at - clock.monotonic(), 1.0))
-            if run.stop.reason:
+            if run.stop.applies_to(self.node):
                 return None
             is_last_of_round = clock.monotonic() + self._durations[-1] >= self._round_ends_at
             if is_last_of_round:

@@ -8,6 +8,7 @@ Before any step, the client checks two guards against other clients. The *lock* 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import dropwhile
 
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead
 from kubectl_upgrade.engine.loop.step import do_step
@@ -26,9 +27,11 @@ from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, Step
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.plan import PlannedStep
+from kubectl_upgrade.planfile.plan import PlannedStep, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.targets import NodeTarget, WholeCluster, Worker, machine
+from kubectl_upgrade.steps.traits import restarts_anything
 
 
 @dataclass(slots=True)
@@ -98,11 +101,20 @@ class Visit:
         self, steps: Sequence[PlannedStep], do: Callable[[PastActions, PlannedStep], Awaitable[float]] = do_step
     ) -> None:
         """Run each step with `do`, which returns its duration. A stop request raises StoppedError between two."""
-        with self.outside_steps.running(self.past.run):
-            for planned in steps:
-                self.past.run.raise_if_stopped(str(self.past.stage_target))
-                # The stopwatch runs during the whole loop, so the time of the step itself is subtracted.
-                self.outside_steps.seconds -= await do(self.past, planned)
+        run, stage_target = self.past.run, self.past.stage_target
+        name, restart = stage_target.target.name, _steps_of_restart(stage_target.stage)
+        with self.outside_steps.running(run):
+            try:
+                for planned in steps:
+                    if planned not in restart:
+                        run.stop.restarting.discard(name)
+                    run.raise_if_stopped(str(stage_target), name)
+                    if planned in restart:
+                        run.stop.restarting.add(name)
+                    # The stopwatch runs during the whole loop, so the time of the step itself is subtracted.
+                    self.outside_steps.seconds -= await do(self.past, planned)
+            finally:
+                run.stop.restarting.discard(name)
 
     async def record_done(self) -> None:
         """Record that all steps are done, with the time that was spent outside them."""
@@ -121,6 +133,14 @@ class Visit:
             return HostFacts(run=NOTHING_RAN)
         # Only this apply has used the node, so it is enough to know that it still responds.
         return await _read_node(run, target, ("run",))
+
+
+def _steps_of_restart(stage: Stage) -> Sequence[PlannedStep]:
+    """The steps that Ctrl-C does not separate: from the first restart after any drain, up to the uncordon."""
+    kinds, steps = [type(planned.step) for planned in stage.steps], stage.steps
+    if DrainNode in kinds and UncordonNode in kinds:
+        steps = steps[kinds.index(DrainNode) : kinds.index(UncordonNode) + 1]
+    return tuple(dropwhile(lambda planned: not restarts_anything(planned.step), steps))
 
 
 async def _fence(run: Run, target: NodeTarget) -> bool:

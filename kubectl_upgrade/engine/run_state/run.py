@@ -18,6 +18,7 @@ from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.local_volumes import Consent
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
@@ -52,12 +53,28 @@ class Stop:
     """in a campaign, SIGTERM has an exit code of its own"""
     listeners: list[Callable[[], None]] = field(default_factory=list)
     """called on each request"""
+    restarting: set[str] = field(default_factory=set)
+    """the nodes whose restart has begun, until they are uncordoned"""
+    _finishes_restarts: bool = False
 
     def ask(self, reason: str) -> None:
         """Request a stop. If there are several requests, the first reason is kept."""
-        self.reason = self.reason or reason
+        self.reason, self._finishes_restarts = self.reason or reason, False
         for listener in self.listeners:
             listener()
+
+    def interrupt(self) -> str:
+        """Handle the first Ctrl-C, and return what happens now. Unlike a failure, it lets `restarting` nodes finish."""
+        self.ask("stopped on request")
+        self._finishes_restarts = True
+        if self.restarting:
+            names = some_of(sorted(self.restarting))
+            return f"the restart of {names} has begun: finishing it, up to any uncordon, and then stopping"
+        return "stopping after the running step, or now if it is a trial or forecast"
+
+    def applies_to(self, node: str) -> bool:
+        """Whether the work on this node has to stop."""
+        return bool(self.reason) and not (self._finishes_restarts and node in self.restarting)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -192,9 +209,11 @@ class Run:
         """Report a message to the operator."""
         self.watch(Note(line))
 
-    def raise_if_stopped(self, subject: str = "") -> None:
-        """Raise StoppedError if a stop was requested. `subject` is the work that will not continue."""
-        if self.stop.reason:
+    def raise_if_stopped(self, subject: str = "", node: str = "") -> None:
+        """Raise StoppedError if a stop was requested. `subject` is the work that will not continue. Pass its `node` if
+        that work may lie between a restart and the uncordon.
+        """
+        if self.stop.applies_to(node):
             why = f"{subject}: {self.stop.reason}" if subject else self.stop.reason
             raise StoppedError(why, fix="run apply again to continue")
 

@@ -89,7 +89,7 @@ async def _try_twice(call: StepCall[TryPod], earlier_taints: Collection[str]) ->
         try:
             return await _run_with_pod(call, first, action, earlier_taints)
         except StepError:
-            if not call.step.every_worker or first.exited is None or call.run.stop.reason:
+            if not call.step.every_worker or first.exited is None or call.run.stop.applies_to(call.target.name):
                 raise
     why = next(iter(Tag.FAILED.texts(first.printed.lines)), "the first one has failed")
     call.run.note(f"{call.target.name}: starting a second test pod: {why}")

@@ -139,7 +139,7 @@ async def _pull(call: StepCall[Step], node: str, image: str, seconds: int = _PUL
 
             async def undecided() -> str | None:
                 nonlocal pull
-                run.raise_if_stopped(str(call.stage_target))
+                run.raise_if_stopped(str(call.stage_target), call.target.name)
                 try:
                     pull = _judge(await scheduling.read_pod(namespace))
                 except ApiError as error:
