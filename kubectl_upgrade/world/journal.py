@@ -2,7 +2,11 @@
 
 import json
 import os
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from io import BytesIO
+from itertools import batched, chain, pairwise
 from pathlib import Path
 from threading import Lock
 from zlib import crc32
@@ -10,6 +14,8 @@ from zlib import crc32
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.journal_entry import events_of
 from kubectl_upgrade.world import Json
+
+_BATCH = 1000
 
 
 class JournalFile:
@@ -26,9 +32,10 @@ class JournalFile:
         self._lock = Lock()
         try:
             content = path.read_bytes()
-            entries, size = _read(content)
+            sizes = [size for _, size in _undamaged(BytesIO(content))]
+            size = sum(sizes)
             # kept as text, because the parsed entries of a large run take several times the memory
-            self._count, self._content = len(entries), bytearray(content[:size])
+            self._count, self._content = len(sizes), bytearray(content[:size])
             if b"\n" in content[size:]:
                 self.set_aside = _set_aside(path, content[size:])
             os.ftruncate(self._file, size)
@@ -38,12 +45,12 @@ class JournalFile:
 
     @property
     def entries(self) -> Sequence[Json]:
-        return _read(bytes(self._content))[0]
+        return _parsed(text for text, _ in _undamaged(BytesIO(self._content)))
 
     def append(self, entry: Json) -> None:
         """Write one entry. OSError when it cannot reach the disk; the file is unchanged then."""
         with self._lock:
-            line, size = _line(self._count + 1, entry), len(self._content)
+            line, size = journal_line(self._count + 1, entry), len(self._content)
             try:
                 written = 0
                 while written < len(line):  # a nearly full disk takes a part first, and fails at the next write
@@ -63,7 +70,14 @@ class JournalFile:
 
 def read_entries(path: Path) -> Sequence[Json]:
     """Read the undamaged entries, even while another process writes; none if there is no file."""
-    return _read(path.read_bytes())[0] if path.exists() else []
+    return _parsed(_texts(path))
+
+
+def read_some_entries(path: Path, *kinds: type[journal_event.JournalEvent]) -> Sequence[Json]:
+    """Like `read_entries`, but parse only the entries that may be of these kinds, and the last one."""
+    names = re.compile(b"|".join(re.escape(json.dumps(kind.NAME)).encode() for kind in kinds))
+    texts = pairwise(chain(_texts(path), [None]))
+    return _parsed(text for text, following in texts if text and (following is None or names.search(text)))
 
 
 def is_completed(entries: Sequence[Json]) -> bool:
@@ -80,24 +94,31 @@ def sync(directory: Path) -> None:
         os.close(opened)
 
 
-def _line(sequence: int, entry: Json) -> bytes:
+def journal_line(sequence: int, entry: Json) -> bytes:
+    """An entry as the file stores it."""
     rest = f"{sequence} {json.dumps(entry, separators=(',', ':'))}"
     return f"{crc32(rest.encode()):08x} {rest}\n".encode()
 
 
-def _read(content: bytes) -> tuple[list[Json], int]:
-    """Return the entries before the first damaged line, and their size in bytes."""
-    entries: list[Json] = []
-    size = 0
-    *lines, _ = content.split(b"\n")  # the rest after the last newline is an incomplete line
-    for line in lines:
-        checksum, _, rest = line.partition(b" ")
+def _undamaged(lines: Iterable[bytes]) -> Iterator[tuple[bytes, int]]:
+    """The JSON and the size of each line, up to the first one that is damaged or incomplete."""
+    for number, line in enumerate(lines, 1):
+        checksum, _, rest = line.removesuffix(b"\n").partition(b" ")
         sequence, _, text = rest.partition(b" ")
-        if checksum != b"%08x" % crc32(rest) or sequence != b"%d" % (len(entries) + 1):
-            break
-        entries.append(json.loads(text))
-        size += len(line) + 1
-    return entries, size
+        if not line.endswith(b"\n") or checksum != b"%08x" % crc32(rest) or sequence != b"%d" % number:
+            return
+        yield text, len(line)
+
+
+def _texts(path: Path) -> Iterator[bytes]:
+    with suppress(FileNotFoundError), path.open("rb") as lines:
+        yield from (text for text, _ in _undamaged(lines))
+
+
+def _parsed(texts: Iterable[bytes]) -> list[Json]:
+    """Entries that are parsed together share the strings of their keys, which halves the memory of a large run."""
+    batches = batched(texts, _BATCH, strict=False)
+    return [entry for batch in batches for entry in json.loads(b"[%b]" % b",".join(batch))]
 
 
 def _set_aside(path: Path, rest: bytes) -> Path:

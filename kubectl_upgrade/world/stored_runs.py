@@ -4,37 +4,46 @@ import asyncio
 import shutil
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import LockedError, StepError, UsageError
 from kubectl_upgrade.model.journal_entry import last_event, time_of
 from kubectl_upgrade.world import Json
-from kubectl_upgrade.world.journal import read_entries
+from kubectl_upgrade.world.journal import read_entries, read_some_entries
 from kubectl_upgrade.world.state import DirectoryState
 
+_JOURNAL = "journal.jsonl"
+_OUTLINE = journal_event.RunBegins, journal_event.RunEnding, journal_event.RunEnds
 
-@dataclass(frozen=True, slots=True)
+
+@dataclass(frozen=True)
 class StoredRun:
     """One run's directory. Another process may be writing to it."""
 
     cluster_uid: str
     run: str
     folder: Path
-    entries: Sequence[Json]
-    """from its journal, oldest first"""
+    outline: Sequence[Json]
+    """the entries of its journal that begin and end the run, and the last one"""
     resumable: bool
     """it has not ended: `apply` continues it"""
+
+    @cached_property
+    def entries(self) -> Sequence[Json]:
+        """Its whole journal, oldest first. For thousands of nodes, that takes a lot of memory."""
+        return read_entries(self.folder / _JOURNAL)
 
     @property
     def last(self) -> str:
         """The time of the last journal entry (ISO 8601, UTC); empty without entries."""
-        return time_of(self.entries[-1]) if self.entries else ""
+        return time_of(self.outline[-1]) if self.outline else ""
 
     @property
     def cluster(self) -> str:
         """The cluster's name, or its uid if the journal does not have the name."""
-        begins = last_event(self.entries, journal_event.RunBegins)
+        begins = last_event(self.outline, journal_event.RunBegins)
         if begins is None or begins.cluster is None:
             return self.cluster_uid
         return begins.cluster
@@ -42,19 +51,19 @@ class StoredRun:
     @property
     def to(self) -> str:
         """The target version; empty when the run was interrupted before it began."""
-        begins = last_event(self.entries, journal_event.RunBegins)
+        begins = last_event(self.outline, journal_event.RunBegins)
         return begins.to if begins else ""
 
     @property
     def plan(self) -> str:
         """The digest of the run's first plan; empty when the run was interrupted before it began."""
-        begins = last_event(self.entries, journal_event.RunBegins)
+        begins = last_event(self.outline, journal_event.RunBegins)
         return begins.subject if begins else ""
 
     @property
     def plan_text(self) -> str:
         """The text of that plan; empty when the run was interrupted before it began."""
-        begins = last_event(self.entries, journal_event.RunBegins)
+        begins = last_event(self.outline, journal_event.RunBegins)
         return begins.plan if begins else ""
 
     @property
@@ -62,9 +71,9 @@ class StoredRun:
         """`done`, `aborted`, `ended elsewhere`, `not begun` or `unfinished`."""
         if self.resumable:
             return "unfinished"
-        if ending := last_event(self.entries, journal_event.RunEnding):
+        if ending := last_event(self.outline, journal_event.RunEnding):
             return ending.subject
-        ends = last_event(self.entries, journal_event.RunEnds)
+        ends = last_event(self.outline, journal_event.RunEnds)
         return "ended elsewhere" if ends and ends.subject == "elsewhere" else "not begun"
 
     @property
@@ -77,13 +86,13 @@ def stored_runs(root: Path) -> list[StoredRun]:
     """The runs of all clusters, newest first. Raises StepError if the directory cannot be read."""
     unfinished = _unfinished(root)
     try:
-        journals = sorted(root.glob("*/*/journal.jsonl"))
+        journals = sorted(root.glob(f"*/*/{_JOURNAL}"))
         runs = [
             StoredRun(
                 cluster_uid=journal.parent.parent.name,
                 run=journal.parent.name,
                 folder=journal.parent,
-                entries=read_entries(journal),
+                outline=read_some_entries(journal, *_OUTLINE),
                 resumable=journal.parent.name in unfinished,
             )
             for journal in journals
