@@ -10,7 +10,16 @@ from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.handlers.uploads import Uploader
 from kubectl_upgrade.engine.loop.stage import for_each_target
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
-from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, StepSays, Watch
+from kubectl_upgrade.engine.run_state.events import (
+    Note,
+    StageBegins,
+    StepBegins,
+    StepEnds,
+    StepSays,
+    TargetBegins,
+    TargetEnds,
+    Watch,
+)
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.engine.try_pod.network import network_warnings, without_network
@@ -87,7 +96,9 @@ class Preparation:
         self.stop.finishes_step = True
         for hop in self.plan.hops[:1]:
             for stage in stages_to_prepare(hop):
-                await for_each_target(partial(self._prepare, hop, stage), stage, targets_of(self.plan, hop, stage))
+                targets = targets_of(self.plan, hop, stage)
+                self.watch(StageBegins(str(hop.to), stage.stage, tuple(target.name for target in targets)))
+                await for_each_target(partial(self._prepare, hop, stage), stage, targets)
         await self._check_last_node()
         await run_limited(self._release, [target for target in node_targets(self.plan) if target.name in self.found])
         await delete_test_pods(
@@ -127,10 +138,15 @@ class Preparation:
             return
         node = self.found.setdefault(target.name, Prepared())
         if node.error is None:
+            names = str(hop.to), stage.stage, target.name
+            self.watch(TargetBegins(*names))
             try:
                 await self._run_steps(hop, stage, target, node)
             except UpgradeError as error:
                 node.error = error
+                self.watch(TargetEnds(*names, "stopped" if isinstance(error, StoppedError) else "failed"))
+            else:
+                self.watch(TargetEnds(*names, "done"))
 
     async def _run_steps(self, hop: Hop, stage: Stage, target: NodeTarget, node: Prepared) -> None:
         clock = self.world.clock

@@ -34,14 +34,14 @@ def open_waits() -> list[Wait]:
 @contextmanager
 def track_wait(
     what: str, limit_seconds: float | None, *, usual_seconds: float = 0, routine: bool = False
-) -> Iterator[None]:
+) -> Iterator[Wait]:
     """Register a wait for one answer, which normally takes `usual_seconds`. No limit: None or 0."""
     began, tries = time.monotonic(), _tries.get()
     ends = began + limit_seconds if limit_seconds else None
     if ends and tries and tries.ends:
         ends = max(ends, tries.ends)
-    with _listed(Wait(what, began, began + usual_seconds, ends, routine)):
-        yield
+    with _listed(Wait(what, began, began + usual_seconds, ends, routine)) as wait:
+        yield wait
 
 
 @contextmanager

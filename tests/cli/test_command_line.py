@@ -311,7 +311,7 @@ def test_rehearse_shows_what_faults_do(rehearsed: tuple[Path, str]) -> None:
 
 @pytest.mark.slow
 def test_a_fault_without_a_place_waits_for_the_first_step(rehearsed: tuple[Path, str]) -> None:
-    message = _run("rehearse", "--pace", "0", str(rehearsed[0]), "--fault", "client-kill").stdout
+    message = _run("rehearse", "--pace", "0", str(rehearsed[0]), "--fault", "client-kill", "--verbose").stdout
     assert message.index("download packages ...") < message.index("the client was killed")
 
 

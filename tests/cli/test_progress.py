@@ -155,10 +155,11 @@ def test_a_closed_terminal_does_not_end_the_run(capsys: pytest.CaptureFixture[st
     live = LiveProgress(clock, PLAN, PlainProgress(clock, verbose=False), verbose=False, ticks=False, console=console)
     for _, event in _batch(2):
         live(event)
+    live(Note("noted"))
     live.close()
     output = capsys.readouterr().err
     assert output.count("switching to plain output") == 1
-    assert "w2         cordon and drain ..." in output
+    assert "noted" in output
 
 
 @pytest.mark.parametrize(
@@ -183,7 +184,7 @@ def test_a_log_reports_long_waits_and_a_silent_api(capsys: pytest.CaptureFixture
         progress(ApiAsked("reads", answered=not 10 <= second < 20, silent=second - 9.0 if 10 <= second <= 20 else 1.0))
     progress(StepSays(_step("w1"), "chatter"))
     golden.check(
-        capsys.readouterr().err.splitlines(), "00:00:00", "00:00:14", "00:00:20", "00:00:30", "00:01:00", "5 s", "11 s"
+        capsys.readouterr().err.splitlines(), "00:00:14", "00:00:20", "00:00:30", "00:00:55", "5 s", "11 s", "30 s"
     )
 
 

@@ -74,7 +74,7 @@ def test_each_refusal_leads_to_a_finished_run(tmp_path):
         assert lines_with(planned.stderr, "network-pods", "kube-flannel-ds", "3 of 3")
         (tmp_path / "p.yaml").write_text(planned.stdout)
         with booting_again(lab) as reboots:
-            refused = operator.run(*apply, code=4).stderr
+            refused = operator.run(*apply, "--verbose", code=4).stderr
             assert lines_with(refused, "w1", "kube-flannel-ds", "cannot reach the Service")
             assert not lines_with(refused, "cordon and drain")
             assert (cordoned(lab), dict(reboots.count)) == ([], {})

@@ -33,7 +33,7 @@ PROGRAM = Path(sys.executable).with_name("kubectl-upgrade_cp")
 # What the guide leaves out, and what it has instead
 OMITTED = (
     # lines that only some runs print
-    (r"^(gathering facts|A delayed request|[\d:]{8}  (\w+: )?waiting |[\d:]{8}  the API ).*\n", ""),
+    (r"^(gathering facts|waiting for |A delayed request|[\d:]{8}  (\w+: )?waiting |[\d:]{8}  the API ).*\n", ""),
     (r"^  info  .*\n(        -> .*\n)?", ""),
     # prepare and apply repeat the findings of plan
     (r"\A(?!checking|Upgrade of)(.*\n)*?\n", "…\n"),

@@ -168,8 +168,9 @@ def test_the_next_pod_finishes_what_a_deleted_one_started(lab: Lab, runner: Runn
     deleted = _exit_code(runner.pods("upgrade")[0])
     sys.stdout.write(f"--- pod {first} was deleted and exited {deleted}\n{before}")
     assert deleted == 143
-    assert "drain-node: done" in before
-    assert "replace-control-plane: done" not in before
+    _, stage, since = before.partition("/first-control-plane: ")
+    assert stage
+    assert not lines_with(since, "cp1", "done after")
 
     code, log = runner.finish("upgrade")
     assert (code, len(runner.pods("upgrade"))) == (0, 2)

@@ -92,7 +92,7 @@ def test_the_services_of_the_company_are_in_use(lab, directory):
 def test_the_upgrade_finishes_at_the_first_try(lab, operator, directory):
     plan = operator.plan(directory / "p.yaml", *WAIVER)
     with no_failed_write_of_a_secret(lab, "upgrade"):
-        output = operator.run("apply", str(plan), "--yes").stderr
+        output = operator.run("apply", str(plan), "--yes", "--verbose").stderr
     lab.run("w1", "cp /usr/bin/kubelet /root/new-kubelet")
     assert_finished(lab, operator, output, NEW, starts=2)
     assert lines_with(output, "try-control-plane", "done")

@@ -187,7 +187,7 @@ def test_a_lower_max_pods_is_rolled_out_to_drained_nodes(cluster: Lab, tmp_path:
         planned = operator.run("plan", "--reconfigure", *WAIVER)
         assert lines_with(planned.stderr, "maxPods", "not fit")
         (tmp_path / "p.yaml").write_text(planned.stdout)
-        said = operator.run("apply", str(tmp_path / "p.yaml"), "--yes").stderr
+        said = operator.run("apply", str(tmp_path / "p.yaml"), "--yes", "--verbose").stderr
     assert [said.count(f"{step}: done") for step in ("drain-node", "wait-node", "try-pod")] == [3, 3, 2]
     assert "try-pod skipped" not in said
     assert {one["status"]["allocatable"]["pods"] for one in cluster.api.get("/api/v1/nodes")["items"]} == {"50"}

@@ -136,7 +136,7 @@ def test_a_removed_flag_stops_the_new_kubelet_from_being_installed(
     assert kubelets(lab) == {"w1": TO, "w2": FROM, "w3": FROM}
 
     lab.run("w2", f"sed -i 's#{REMOVED_FLAG}=[^ ]* ##' {KUBELET_DEFAULTS}")
-    finished = operator.run("apply", str(plan), "--yes").stderr
+    finished = operator.run("apply", str(plan), "--yes", "--verbose").stderr
     assert not lines_with(finished, "w1", "mark-node")
     assert kubelets(lab) == dict.fromkeys(WORKERS, TO)
 

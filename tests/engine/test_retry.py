@@ -53,7 +53,7 @@ async def test_a_refusal_is_not_asked_again() -> None:
     assert clock.monotonic() == 0
 
 
-async def test_a_wait_for_a_rebooting_node_says_so() -> None:
+async def test_a_wait_for_a_rebooting_node_says_so_with_the_last_error() -> None:
     clock = simulated_world(sample(1, 0)).clock
     told = []
 
@@ -63,7 +63,19 @@ async def test_a_wait_for_a_rebooting_node_says_so() -> None:
 
     with pytest.raises(NodeUnreachableError, match=r"^no route to host$"):
         await retry_ssh(clock, ask, 2, expected="w1 is rebooting")
-    assert told == ["w1 is rebooting"]
+    assert told == ["w1 is rebooting; last attempt: no route to host"]
+
+
+async def test_a_wait_outside_a_step_shows_its_last_failure() -> None:
+    clock, told = simulated_world(sample(1, 0)).clock, []
+    failures = ["cp2 is not Ready", "etcd has no leader"]
+
+    async def missing() -> str | None:
+        told.extend(wait.what for wait in open_waits())
+        return failures.pop(0) if failures else None
+
+    await until(clock, "the control plane", 60, missing, conclusive=True)
+    assert told == [f"waiting for the control plane: {why}" for why in ("cp2 is not Ready", "etcd has no leader")]
 
 
 @pytest.mark.parametrize(("answers", "seconds"), [("+++", 1), ("-+++", 3), ("+-+++", 3.5), ("++-++-+++", 7)], ids=str)

@@ -41,7 +41,7 @@ def prepare(
     parallel: Parallel = None,
     output: OutputFlag = Output.TEXT,
     progress: ProgressFlag = ProgressForm.AUTO,
-    verbose: Annotated[bool, typer.Option("--verbose", help="Show the output of the scripts on the nodes.")] = False,
+    verbose: Annotated[bool, typer.Option("--verbose", help="Show every step, and the output of its script.")] = False,
 ) -> None:
     """Download packages and images to the nodes and test the new version there, days before the upgrade.
 
@@ -79,7 +79,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     from kubectl_upgrade.report.differences import diff_lines, notes
 
     stop = Stop(command="prepare")
-    with show_progress(world.clock, plan, progress, verbose=verbose, context=world.context) as watch:
+    with show_progress(world.clock, plan, progress, verbose=verbose, brief=True, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
         with advising_on_new_plan(plan):
             wait_for(world, _perform(preparation), stop)

@@ -68,7 +68,7 @@ def rehearse(
         Path | None, typer.Option("--report", metavar="FILE", help="Write the rehearsal's report to FILE, as HTML.")
     ] = None,
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="Show the output of the scripts, and the times of each node.")
+        bool, typer.Option("--verbose", help="Show every step, the output of its script, and the times of each node.")
     ] = False,
     v: Annotated[bool, typer.Option("-v", hidden=True)] = False,  # in other commands -v is kubectl's -v LEVEL
 ) -> None:

@@ -40,7 +40,7 @@ def run_repair(
 ) -> list[str]:
     """Apply the plan with progress output. Prints the summary, and returns its lines."""
     events = JsonProgress(world.clock, world.context) if flags.progress is ProgressForm.JSON else None
-    watch = events or PlainProgress(world.clock, verbose=flags.verbose)
+    watch = events or PlainProgress(world.clock, verbose=flags.verbose, ticks=True)
     options = ApplyOptions(
         who=who(),
         tool=full_version(),

@@ -191,7 +191,7 @@ class LiveProgress:
             return _cut("API   not measured yet", "dim")
         if api.silent:
             return _cut(f"API   unavailable for {duration(api.silent)}", "bold red")
-        longest = f", longest outage {duration(api.longest)}" if api.failed else ""
+        longest = f", longest gap {api.longest:.1f} s" if api.failed else ""
         return _cut(f"API   available; {sum(api.requests.values())} requests, {api.failed} failed{longest}")
 
 

@@ -15,6 +15,8 @@ from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import escape_for_terminal
 
+_messages = [0]
+
 
 def for_display(text: str) -> str:
     """A message as it is printed. It may quote nodes, the API and files, so secrets and control characters are removed.
@@ -25,8 +27,14 @@ def for_display(text: str) -> str:
 
 def notify(line: str = "") -> None:
     """Print a message to stderr; a closed stderr never ends a run."""
+    _messages[0] += 1
     with suppress(OSError):
         print(wrap_message(for_display(line), columns_of(sys.stderr)), file=sys.stderr, flush=True)
+
+
+def messages_printed() -> int:
+    """How often `notify` has been called."""
+    return _messages[0]
 
 
 def notify_verbatim(line: str) -> None:

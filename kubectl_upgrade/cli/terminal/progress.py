@@ -1,15 +1,18 @@
 """Shows the progress of a run: live on a terminal, as lines of text, or as JSON events."""
 
+import asyncio
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Collection, Iterator
+from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
 import typer
 
 from kubectl_upgrade.cli.terminal.output import ProgressForm, json_line, notify
+from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
+from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS, Silence
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
@@ -20,6 +23,8 @@ from kubectl_upgrade.engine.run_state.events import (
     StepEnds,
     StepSays,
     StepWaits,
+    TargetBegins,
+    TargetEnds,
 )
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.redaction import redacted
@@ -31,8 +36,9 @@ if TYPE_CHECKING:
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import Clock
 
-# a wait is printed after this time, and then repeated at this interval
-_WAIT_SECONDS = 30.0
+# a step is slow after this time
+_SLOW_SECONDS = 30.0
+_TICK_SECONDS = 0.5
 # an API outage is printed after this time: a load balancer needs some seconds to notice a stopped server
 _SILENT_SECONDS = 5.0
 
@@ -52,7 +58,8 @@ def show_progress(
 
     `brief`: on a terminal, a node that has finished a stage leaves no line.
     """
-    plain = PlainProgress(clock, verbose=verbose)
+    minor = {str(hop.id_of(stage)) for hop in plan.hops for stage in hop.stages if not stage.changes_targets}
+    plain = PlainProgress(clock, verbose=verbose, ticks=ticks, minor_stages=minor)
     if form is ProgressForm.JSON:
         events = JsonProgress(clock, context)
         with events.begin_and_end(plan, rehearsal=not ticks):
@@ -61,31 +68,21 @@ def show_progress(
         from kubectl_upgrade.cli.terminal.live_progress import LiveProgress
 
         live = LiveProgress(clock, plan, plain, verbose=verbose, ticks=ticks, brief=brief)
-        try:
+        with closing(plain), closing(live):
             yield live
-        finally:
-            live.close()
     else:
-        yield plain
+        with closing(plain):
+            yield plain
 
 
 @dataclass(slots=True)
 class Throttle:
-    """Selects the events that are worth a line, because waits and API requests repeat every second."""
+    """Selects the API requests that are worth a line, because they repeat every second."""
 
-    waits: dict[str, float] = field(default_factory=dict)
-    """target → when its wait began or was last printed"""
     unavailable: set[str] = field(default_factory=set)
     """the kinds of requests that keep failing"""
     recovered_by: str = ""
     """the kind whose response ended the last outage, until the other kind has had a result too"""
-
-    def wait(self, target: str, now: float) -> bool:
-        """Whether to print this wait now."""
-        if now - self.waits.setdefault(target, now) < _WAIT_SECONDS:
-            return False
-        self.waits[target] = now
-        return True
 
     def api(self, event: ApiAsked) -> bool:
         """Whether the API has just become unavailable, or available again."""
@@ -101,42 +98,127 @@ class Throttle:
         return was_unavailable != bool(self.unavailable)
 
 
-@dataclass(frozen=True, slots=True)
-class PlainProgress:
-    """Prints events as lines with the time of day (UTC)."""
+@dataclass(slots=True)
+class _RunningStep:
+    target: str
+    name: str
+    began: float
+    due: float
+    """when it gets its next line, even if others are printed meanwhile"""
+    missing: str = ""
+    """the last failure of its wait"""
+    missing_at: float = 0.0
 
-    clock: Clock
-    verbose: bool
-    """also print the output of scripts on the nodes"""
-    throttle: Throttle = field(default_factory=Throttle)
+    def report(self, now: float) -> str:
+        """Its line. The next one is due when it has run twice as long, so that many slow steps do not flood the log."""
+        self.due = now + max(_SLOW_SECONDS, now - self.began)
+        elapsed = duration(now - self.began)
+        is_waiting = self.missing and now - self.missing_at <= _SLOW_SECONDS
+        state = f"is waiting ({elapsed}): {self.missing}" if is_waiting else f"is running ({elapsed})"
+        return f"  {self.target:<10} {self.name} {state}"
+
+
+class PlainProgress:
+    """Prints a log with the time of day (UTC): stages, finished nodes, messages, and steps that are slow or fail."""
+
+    def __init__(self, clock: Clock, *, verbose: bool, ticks: bool = False, minor_stages: Collection[str] = ()) -> None:
+        """`verbose`: also print every step, and the output of scripts on the nodes. A terminal always gets the steps.
+
+        `ticks`: end a silence by a timer, and not only when an event arrives. `close` stops the timer.
+        `minor_stages`: those that change no node, as HOP/STAGE. A node that finishes one of them gets no line.
+        """
+        self._clock, self._verbose, self._ticks, self._minor_stages = clock, verbose, ticks, minor_stages
+        self._every_step = verbose or sys.stderr.isatty()
+        self._throttle, self._silence = Throttle(), Silence()
+        self._timer: asyncio.TimerHandle | None = None
+        self._looked_at = float("-inf")
+        self._steps: dict[str, _RunningStep] = {}
+        """by target, the oldest first"""
+        self._targets: dict[str, float] = {}
+        """those in progress → when they began"""
+        self._stage_size = self._finished = 0
 
     def __call__(self, event: Event) -> None:
-        line = self._line(event)
-        if line:
-            notify(f"{self.clock.now():%H:%M:%S}  {line}")
+        now = self._clock.monotonic()
+        if line := self._line(event, now):
+            self._print(line)
+        self._take(event, now)
+        if self._ticks and self._timer is None:
+            self._tick()
+        elif now - self._looked_at >= _TICK_SECONDS:
+            self._report_slow_work()
 
-    def _line(self, event: Event) -> str:
+    def close(self) -> None:
+        """Stop the timer."""
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def _tick(self) -> None:
+        self._timer = asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick)
+        self._report_slow_work()
+
+    def _print(self, line: str) -> None:
+        notify(f"{self._clock.now():%H:%M:%S}  {line}")
+        self._silence.seconds(self._clock.monotonic())
+
+    def _line(self, event: Event, now: float) -> str:
         line = ""
         match event:
             case StageBegins(hop, stage, targets):
                 line = f"{hop}/{stage}: {some_of(targets)}"
-            case StepBegins(step_id, title):
-                self.throttle.waits.pop(step_id.target, None)
+            case TargetEnds(hop, stage, target, how) if how != "done" or f"{hop}/{stage}" not in self._minor_stages:
+                line = f"  {target:<10} {how} after {duration(now - self._targets.get(target, now))}"
+            case StepBegins(step_id, title) if self._every_step:
                 line = f"  {step_id.target:<10} {title} ..."
             case StepEnds(step_id, "already", _):
-                line = f"  {step_id.target:<10} {step_id.step}: already done"
-            case StepEnds(step_id, how, seconds):
+                line = f"  {step_id.target:<10} {step_id.step}: already done" if self._every_step else ""
+            case StepEnds(step_id, how, seconds) if self._every_step or how == "failed" or seconds >= _SLOW_SECONDS:
                 line = f"  {step_id.target:<10} {step_id.step}: {how} in {seconds:.1f} s"
-            case StepSays(step_id, said):
-                line = f"  {step_id.target:<10} | {said}" if self.verbose else ""
-            case StepWaits(step_id, missing) if self.throttle.wait(step_id.target, self.clock.monotonic()):
-                line = f"  {step_id.target:<10} {step_id.step} is waiting: {missing}"
-            case ApiAsked() if self.throttle.api(event):
+            case StepSays(step_id, said) if self._verbose:
+                line = f"  {step_id.target:<10} | {said}"
+            case ApiAsked() if self._throttle.api(event):
                 what = "is available again after" if event.answered else "has been unavailable for"
                 line = f"the API {what} {duration(event.silent)}"
             case Note(said) | Estimate(line=said):
                 line = said
         return line
+
+    def _take(self, event: Event, now: float) -> None:
+        match event:
+            case StageBegins(_, _, targets):
+                self._stage_size, self._finished = len(targets), 0
+            case TargetBegins(_, _, target):
+                self._targets[target] = now
+            case TargetEnds(_, _, target, how):
+                self._targets.pop(target, None)
+                self._steps.pop(target, None)
+                self._finished += how == "done"
+            case StepBegins(step_id, _):
+                self._steps.pop(step_id.target, None)
+                self._steps[step_id.target] = _RunningStep(step_id.target, step_id.step, now, now + _SLOW_SECONDS)
+            case StepWaits(step_id, missing) if step := self._steps.get(step_id.target):
+                step.missing, step.missing_at = missing, now
+            case StepEnds(step_id, _, _):
+                self._steps.pop(step_id.target, None)
+
+    def _report_slow_work(self) -> None:
+        now = self._looked_at = self._clock.monotonic()
+        if is_prompting():
+            return
+        for step in self._steps.values():
+            if now >= step.due:
+                self._print(step.report(now))
+        if self._silence.seconds(now) >= PROGRESS_SECONDS:
+            self._print(self._oldest_work(now))
+
+    def _oldest_work(self, now: float) -> str:
+        """The line that ends a silence."""
+        counts = f"; {self._finished} of {self._stage_size} nodes done" if self._stage_size > 1 else ""
+        if self._steps:
+            return next(iter(self._steps.values())).report(now) + counts
+        if self._targets:
+            return f"  {next(iter(self._targets)):<10} waiting for safety checks{counts}"
+        return "still running"
 
 
 class JsonProgress:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
+from kubectl_upgrade.cli.terminal.silence import FAILURE_SECONDS, LONGEST_SECONDS, Silence
 from kubectl_upgrade.cli.terminal.start_time import seconds_since_start
 from kubectl_upgrade.model.errors import StoppedError, TerminatedError
 from kubectl_upgrade.model.text import duration
@@ -22,13 +23,15 @@ if TYPE_CHECKING:
 
 
 _INTERRUPTED = 130  # the exit code of a shell after Ctrl-C
-# a wait is printed after this time, so that no command is silent for longer than three seconds
+# a wait is printed after this time, so that no terminal is silent for longer than three seconds
 _LATE_SECONDS = 2.0
 # the same for a command's first waits, if starting has already used up that time
 _SOONEST_SECONDS = 0.5
 _LOOK_SECONDS = 0.2
-# seconds until the next message, for a new wait and for the same one
-_NEWS_SECONDS, _AGAIN_SECONDS = 10.0, 30.0
+# on a terminal, the seconds until a message about another wait
+_NEWS_SECONDS = 10.0
+# the log of a run leaves out shorter waits, because each restart of an API server causes some
+_RUN_LATE_SECONDS = 10.0
 
 
 def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = None) -> T:
@@ -42,7 +45,7 @@ def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = 
 
 async def _wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None) -> T:
     task = asyncio.ensure_future(work)
-    messages = asyncio.create_task(_print_waits())
+    messages = asyncio.create_task(_print_waits(is_run=stop is not None))
     detached_by: list[int] = []
     loop = asyncio.get_running_loop()
 
@@ -78,25 +81,51 @@ async def _wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | 
         await world.close()
 
 
-async def _print_waits() -> None:
+async def _print_waits(*, is_run: bool) -> None:
     """Print what a command is waiting for, and when it will give up. Runs until it is cancelled."""
-    said, at = "", float("-inf")
-    began, startup = time.monotonic(), seconds_since_start()
+    printer = WaitPrinter(time.monotonic(), on_terminal=sys.stderr.isatty(), is_run=is_run)
     while True:
         await asyncio.sleep(_LOOK_SECONDS)
-        now = time.monotonic()
-        patience = patience_seconds(startup, now - began)
-        late = [wait for wait in open_waits() if now - wait.late >= patience]
-        if not late or is_prompting():
-            said = "" if now - at >= _AGAIN_SECONDS else said
-            continue
+        if not is_prompting():
+            printer.look(open_waits(), time.monotonic())
+
+
+class WaitPrinter:
+    """Decides which waits get a line. A log has routine work only if it hangs, or if nothing else is printed."""
+
+    def __init__(self, now: float, *, on_terminal: bool, is_run: bool) -> None:
+        self._on_terminal, self._is_run = on_terminal, is_run
+        self._began, self._startup = now, seconds_since_start()
+        self._said, self._said_at = "", float("-inf")
+        self._silence = Silence()
+
+    def look(self, waits: list[Wait], now: float) -> None:
+        """Print a line if one is due. `waits`: the oldest first."""
+        is_silent = not self._on_terminal and self._silence.seconds(now) >= LONGEST_SECONDS
+        late = [wait for wait in waits if now - wait.late >= self._patience(wait, now)]
+        if is_silent and not late:
+            late = waits[:1]
+        since = now - self._said_at
+        if not late:
+            self._said = "" if since >= FAILURE_SECONDS else self._said
+            return
+        late.sort(key=lambda wait: wait.routine)  # a failure says more than the work that it delays
         first = late[0]
-        if first.what != said and now - at >= _NEWS_SECONDS:
+        if first.what != self._said and since >= (_NEWS_SECONDS if self._on_terminal else FAILURE_SECONDS):
             notify(_line(late, now))
-            said, at = first.what, now
-        elif first.what == said and first.ends and now - at >= _AGAIN_SECONDS:
-            notify(f"{first.what} (for {duration(now - first.began)}; timeout in {duration(max(0, first.ends - now))})")
-            at = now
+        elif since >= FAILURE_SECONDS and (first.ends or is_silent):
+            ends = f"; timeout in {duration(max(0, first.ends - now))}" if first.ends else ""
+            notify(f"{first.what} (for {duration(now - first.began)}{ends})")
+        else:
+            return
+        self._said, self._said_at = first.what, now
+
+    def _patience(self, wait: Wait, now: float) -> float:
+        if not self._on_terminal and wait.routine:
+            return LONGEST_SECONDS
+        if not self._on_terminal and self._is_run:
+            return _RUN_LATE_SECONDS
+        return patience_seconds(self._startup, now - self._began)
 
 
 def patience_seconds(startup: float, running: float) -> float:
@@ -106,7 +135,7 @@ def patience_seconds(startup: float, running: float) -> float:
 
 
 def _line(late: list[Wait], now: float) -> str:
-    """A message about the oldest wait, with the number of the others."""
+    """A message about the first wait, with the number of the others."""
     first, others = late[0], len({wait.what for wait in late}) - 1
     if first.routine and now - first.late < _NEWS_SECONDS:
         return f"{first.what}{f' and {others} more' if others else ''} ..."

@@ -6,8 +6,6 @@ from kubectl_upgrade.cli.terminal.output import notify
 
 # no command is silent for longer than three seconds
 QUIET_SECONDS = 2.0
-# while nothing changes, a line of progress is repeated after this time
-REPEAT_SECONDS = 30.0
 
 
 class Counter:

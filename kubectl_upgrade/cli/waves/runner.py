@@ -10,8 +10,9 @@ from functools import partial
 
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
+from kubectl_upgrade.cli.terminal.silence import LONGEST_SECONDS
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS, REPEAT_SECONDS
+from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.operations.wave_queue import WaveQueue
@@ -39,8 +40,8 @@ class Runner:
         self._running: dict[str, None] = {}
         self._passed_on = 0
         self._printed_at = time.monotonic()
-        self._summary = ("", 0.0)
-        """the last line about the running clusters, and when it was printed"""
+        self._summary = ""
+        """the last line about the running clusters"""
 
     def run(self) -> None:
         """Return when no child is left. The queue then has the state of every cluster."""
@@ -127,8 +128,8 @@ class Runner:
         if not self._running or is_prompting() or now - self._printed_at < QUIET_SECONDS:
             return
         line = f"waiting for {some_of(list(self._running))}; {self._counts()}"
-        if line != self._summary[0] or now - self._summary[1] >= REPEAT_SECONDS:
-            self._summary = (line, now)
+        if line != self._summary or now - self._printed_at >= LONGEST_SECONDS:
+            self._summary = line
             self._notify(line)
 
     def _counts(self) -> str:

@@ -8,7 +8,8 @@ from dataclasses import replace
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS, REPEAT_SECONDS
+from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS
+from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.text import some_of
@@ -46,7 +47,7 @@ async def _ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T
     last, printed_at = "", 0.0
     while not (await asyncio.wait([work], timeout=QUIET_SECONDS))[0]:
         line = f"reading clusters: {len(answers)} of {len(contexts)}; waiting for {some_of(list(asking), 3)}"
-        if asking and not is_prompting() and (line != last or time.monotonic() - printed_at >= REPEAT_SECONDS):
+        if asking and not is_prompting() and (line != last or time.monotonic() - printed_at >= PROGRESS_SECONDS):
             notify(line)
             last, printed_at = line, time.monotonic()
     await work

@@ -167,13 +167,15 @@ async def _run_target(run: Run, stage_target: StageTarget, turn: Turn | None) ->
     """Work on one target, and report its start and its end. After a stop request it does not start."""
     run.raise_if_stopped(str(stage_target))
     names = str(stage_target.hop.to), stage_target.stage.stage, stage_target.target.name
-    outcome: Literal["done", "skipped", "failed", "stopped"] = "failed"
+    outcome: Literal["done", "skipped", "failed", "stopped"] = "stopped"  # also if the client detaches
     run.watch(TargetBegins(*names))
     try:
         await work_on(run, stage_target, turn)
         outcome = "skipped" if str(stage_target) in run.history.skipped else "done"
     except StoppedError:
-        outcome = "stopped"
+        raise
+    except Exception:
+        outcome = "failed"
         raise
     finally:
         run.watch(TargetEnds(*names, outcome))

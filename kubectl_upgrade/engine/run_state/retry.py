@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import (
     StepError,
 )
 from kubectl_upgrade.world import Clock
-from kubectl_upgrade.world.pending import track_retries
+from kubectl_upgrade.world.pending import track_retries, track_wait
 
 # a single success may come from an API server that is about to stop, or from a cache
 GOOD_ANSWERS = 3
@@ -33,6 +33,8 @@ NODE_PATIENCE_SECONDS = 120
 _SERVER_ERRORS = 500
 # from API Priority and Fairness, when a restarted API server is under load: clients should retry
 _TOO_MANY_REQUESTS = 429
+# most conditions hold within this time, so shorter waits are not printed
+_USUAL_SECONDS = 10
 # whoever finds the cause of a timeout replaces this
 GENERAL_FIX = "fix this problem, then run apply again to continue"
 
@@ -46,7 +48,7 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
     every_seconds: float = 1.0,
     at_first: int = GOOD_ANSWERS,
     conclusive: bool = False,
-    on_failure: Callable[[str], None] = lambda _: None,
+    on_failure: Callable[[str], None] | None = None,
 ) -> None:
     """Poll until the condition holds GOOD_ANSWERS times in a row. On timeout, raise StepError with the last failure.
 
@@ -56,32 +58,36 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
     `every_seconds`: between the starts of two polls while it does not hold.
     `at_first`: the successes that are required if nothing has failed.
     `conclusive`: one success is always enough, because a stale response cannot look like a success.
-    `on_failure` is called with what is missing after each failed poll.
+    `on_failure` is called with what is missing after each failed poll. Without it, the command line prints that.
     """
     end = clock.monotonic() + limit_seconds
     good, enough = 0, 1 if conclusive else at_first
     last, answered, suspended = "no response", clock.monotonic(), 0.0
-    while good < enough:
-        asked, fix = clock.monotonic(), GENERAL_FIX
-        try:
-            missing = await condition()
-        except AccessError as error:
-            missing = error.message
-            fix = error.fix if isinstance(error, RenewalError) else fix
-        gap, answered = clock.monotonic() - answered, clock.monotonic()
-        suspended = suspended or (gap if gap > _SUSPENDED_SECONDS else 0.0)
-        if missing is None:
-            good += 1
-        else:
-            good, enough, last = 0, 1 if conclusive else GOOD_ANSWERS, missing
-            on_failure(missing)
-            if answered >= end + suspended:
-                message = f"timed out after {limit_seconds:g} s waiting for {what}: {last}"
-                raise StepError(message, fix).with_awaited(Awaited())
-        if not good:
-            await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
-        elif good < enough:
-            await clock.sleep(max(0.0, asked + _AGAIN_SECONDS - clock.monotonic()))
+    with track_wait("", limit_seconds, usual_seconds=_USUAL_SECONDS) as shown:
+        while good < enough:
+            asked, fix = clock.monotonic(), GENERAL_FIX
+            try:
+                missing = await condition()
+            except AccessError as error:
+                missing = error.message
+                fix = error.fix if isinstance(error, RenewalError) else fix
+            gap, answered = clock.monotonic() - answered, clock.monotonic()
+            suspended = suspended or (gap if gap > _SUSPENDED_SECONDS else 0.0)
+            if missing is None:
+                good += 1
+            else:
+                good, enough, last = 0, 1 if conclusive else GOOD_ANSWERS, missing
+                if on_failure:
+                    on_failure(missing)
+                else:
+                    shown.what = f"waiting for {what}: {missing}"
+                if answered >= end + suspended:
+                    message = f"timed out after {limit_seconds:g} s waiting for {what}: {last}"
+                    raise StepError(message, fix).with_awaited(Awaited())
+            if not good:
+                await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
+            elif good < enough:
+                await clock.sleep(max(0.0, asked + _AGAIN_SECONDS - clock.monotonic()))
 
 
 async def retry_api[T](
@@ -128,7 +134,7 @@ async def retry_ssh[T](
     """Retry an idempotent call to a node while ssh cannot connect, because the node may be booting.
 
     `lost` is called on the first failure. On timeout, raises the last error. `expected` is a known reason for the node
-    to be unreachable, which is shown instead of the error from ssh while waiting.
+    to be unreachable, which is shown before the last error from ssh while waiting.
     """
     end = clock.monotonic() + limit_seconds
     with track_retries(limit_seconds) as tries:
@@ -140,7 +146,7 @@ async def retry_ssh[T](
                     raise
                 if not tries.what:
                     lost(error)
-                tries.what = expected or error.message
+                tries.what = f"{expected}; last attempt: {error.message}" if expected else error.message
             await clock.sleep(2.0)
 
 

@@ -82,7 +82,10 @@ def await_line(client, *names):
 
 
 def kill_kubeadm(lab, client, node):
-    """Wait until kubeadm upgrades the node, and kill it. Single phases run before that, and change nothing."""
+    """Wait until kubeadm upgrades the node, and kill it. Single phases run before that, and change nothing.
+
+    The client must have `--verbose`.
+    """
     await_line(client, f" {node} ", "drain-node: done")
     kill = "pkill -KILL -f '^kubeadm upgrade (node|apply v[0-9.]+)( --|$)'"
     lab.run(node, f"until {kill}; do sleep 0.1; done", limit=1800)
@@ -140,7 +143,7 @@ def roll_back_a_failed_upgrade(lab, directory):
     operator = Operator(lab, directory / "state")
     before = state(lab)
     plan = operator.plan(directory / "p.yaml", *WAIVER)
-    client = operator.start("apply", str(plan), "--yes")
+    client = operator.start("apply", str(plan), "--yes", "--verbose")
     # the second of three, or the only one
     kill_kubeadm(lab, client, f"cp{lab.spec.control_planes // 2 + 1}")
     assert lines_with(operator.end(client, code=5).stderr, "kubeadm upgrade", "137")
