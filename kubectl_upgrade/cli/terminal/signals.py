@@ -37,8 +37,9 @@ _RUN_LATE_SECONDS = 10.0
 def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = None) -> T:
     """Wait until a coroutine has ended.
 
-    With `stop`, Ctrl-C stops after the running step. A second Ctrl-C, SIGTERM or SIGHUP detaches at once, while scripts
-    on nodes continue. All of them end a trial or a forecast. Without `stop`, Ctrl-C exits at once with 130.
+    With `stop`, Ctrl-C stops after the running step, or after a node whose restart has begun. A second Ctrl-C, SIGTERM
+    or SIGHUP detaches at once, while scripts on nodes continue. All of them end a trial or a forecast. Without `stop`,
+    Ctrl-C exits at once with 130.
     """
     return asyncio.run(_wait_for(world, work, stop))
 
@@ -57,8 +58,7 @@ async def _wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | 
         if stop is None or not stop.finishes_step or stop.reason:
             detach(signal.SIGINT)
             return
-        stop.ask("stopped on request")
-        notify("stopping after the running step, or now if it is a trial or forecast; Ctrl-C again detaches at once")
+        notify(f"{stop.interrupt()}; Ctrl-C again detaches at once")
 
     loop.add_signal_handler(signal.SIGINT, interrupt)
     for number in (signal.SIGTERM, signal.SIGHUP):

@@ -25,7 +25,7 @@ _TICK_SECONDS = 0.1
 class Runner:
     """Starts clusters from the queue until it is empty or halted, or a signal arrives; then waits for them.
 
-    Ctrl-C is passed on to every cluster, which stops after its running step. A second Ctrl-C, SIGTERM or SIGHUP makes
+    Ctrl-C is passed on to every cluster, which stops as a single `apply` does. A second Ctrl-C, SIGTERM or SIGHUP makes
     all of them detach at once.
     """
 
@@ -118,7 +118,7 @@ class Runner:
             self._passed_on += 1
             children.send(signal.SIGINT if gentle else signal.SIGTERM)
             self._notify(
-                "no more clusters will start; running ones stop after their current step. Ctrl-C again detaches at once"
+                "no more clusters will start; running ones stop as soon as that is safe. Ctrl-C again detaches at once"
                 if gentle
                 else "detaching from all clusters; steps that are running on nodes continue there"
             )

@@ -101,7 +101,9 @@ class Recovery:
             round_seconds = max(_ROUND_SECONDS, int(self._shortest_interval()))
             self._round_ends_at = clock.monotonic() + round_seconds
             try:
-                await until(clock, "workloads to recover", round_seconds, condition, every_seconds=pause)
+                # the condition reports its own failures, and the end of a round is no timeout
+                what = "workloads to recover"
+                await until(clock, what, round_seconds, condition, every_seconds=pause, on_failure=lambda _: None)
             except StepError:  # the round has ended without a recovery
                 unanswered_seconds = 0 if self._answered else unanswered_seconds + round_seconds
                 if unanswered_seconds >= API_PATIENCE_SECONDS:
