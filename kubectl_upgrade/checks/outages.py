@@ -11,6 +11,7 @@ from kubectl_upgrade.model.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.placement import CORDON_TAINT
 from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.workloads import may_serve_without_restarts
 
 _CONTROL_PLANE_TAINT = "node-role.kubernetes.io/control-plane"
 
@@ -26,11 +27,11 @@ class Outages:
 
 
 def expected_outages(facts: Facts, pods: Sequence[MovingPod], drained: set[str], surge: Collection[str]) -> Outages:
-    """Whether another node has capacity is left to the forecast. Pods that run to completion serve nobody."""
+    """Whether another node has capacity is left to the forecast."""
     destinations, replaced_first = Destinations(facts.nodes, facts.volumes), _replaced_first(facts)
     replicas = defaultdict[str, list[MovingPod]](list)
     for pod in pods:
-        if pod.managed and pod.ready and not pod.finishes:
+        if pod.managed and pod.ready and _serves(pod):
             replicas[pod.workload].append(pod)
 
     outages = Outages()
@@ -41,9 +42,15 @@ def expected_outages(facts: Facts, pods: Sequence[MovingPod], drained: set[str],
         waits = len(homes) == 1 and homes <= drained and not first.placement.tolerates(CORDON_TAINT)
         if waits and homes.isdisjoint(replaced_first):
             outages.down[first.workload_name] = homes.pop()
-        elif not others and first.workload_name not in surge:
+        # a virtual machine has a PodDisruptionBudget if it is migrated instead of shut down
+        elif not others and first.workload_name not in surge and not (first.finishes and first.budgets):
             outages.restarting.add(first.workload_name)
     return outages
+
+
+def _serves(pod: MovingPod) -> bool:
+    """A drain lets a pod finish if it can, and has the annotation against evictions."""
+    return not pod.finishes or (may_serve_without_restarts(pod.kind) and not pod.do_not_evict)
 
 
 def _replaced_first(facts: Facts) -> set[str]:

@@ -20,6 +20,7 @@ class _Metadata(TypedDict, total=False):
     ownerReferences: list[_Owner] | None
     creationTimestamp: str | None
     deletionTimestamp: str
+    deletionGracePeriodSeconds: int
 
 
 class _Condition(TypedDict, total=False):
@@ -211,6 +212,7 @@ class _ReplicaStatus(TypedDict, total=False):
     phase: str
     reason: str
     nominatedNodeName: str
+    startTime: str | None
     conditions: list[_Cause] | None
     initContainerStatuses: list[_Container] | None
     containerStatuses: list[_Container] | None
@@ -229,16 +231,12 @@ class _SnapshotPodSpec(_ReplicaSpec, total=False):
     initContainers: list[_Probes] | None
 
 
-class _SnapshotPodStatus(_ReplicaStatus, total=False):
-    startTime: str | None
-
-
 class SnapshotPodShape(TypedDict, total=False):
     """The fields of a pod that the result of a run depends on."""
 
     metadata: _Metadata
     spec: _SnapshotPodSpec
-    status: _SnapshotPodStatus
+    status: _ReplicaStatus
 
 
 class _KeptContainer(_MovingContainer, total=False):

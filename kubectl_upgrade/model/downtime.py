@@ -1,5 +1,6 @@
 """From a run's journal: which workloads had no Ready pod and for how long, and which nodes had DiskPressure."""
 
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from math import inf
@@ -11,6 +12,22 @@ DOWN = "Down during the run"
 DISK_PRESSURE = "DiskPressure during the run"
 # a start and an end in seconds since 1970. The end is infinite until it is known
 type Span = tuple[float, float]
+# a workload's kind, its name and its outages, as JSON can hold them
+type StoredOutages = tuple[str, str, Sequence[tuple[float, float | None]]]
+
+
+def as_stored[Subject: tuple[str, str]](
+    outages: Mapping[Subject, Sequence[Span]], shift: float = 0
+) -> list[StoredOutages]:
+    """`shift`: seconds to add, for another clock."""
+    return [
+        (
+            kind,
+            name,
+            [(round(since + shift, 3), None if until == inf else round(until + shift, 3)) for since, until in spans],
+        )
+        for (kind, name), spans in sorted(outages.items())
+    ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,10 +74,14 @@ class Downtime:
                 self.disk_pressure.add(visible(event.subject))
             case journal_event.Outages():
                 self._is_watching = True
-                for kind, name, spans in event.workloads:
-                    self.outages[kind, name] = [(since, until or inf) for since, until in spans]
+                self.update(event.workloads)
         if self._is_watching:
             self.watched_until = at.timestamp()
+
+    def update(self, workloads: Iterable[StoredOutages], shift: float = 0) -> None:
+        """The reverse of `as_stored`."""
+        for kind, name, spans in workloads:
+            self.outages[kind, name] = [(since + shift, (until or inf) + shift) for since, until in spans]
 
     @property
     def workloads(self) -> list[DownWorkload]:
@@ -79,6 +100,6 @@ class Downtime:
     def sentence(self, *, shared: bool) -> str:
         """Empty if nothing has happened. `shared`: other clients have done a part of the run."""
         names = some_of([*map(str, self.workloads)])
-        down = names and f"{DOWN}{', as far as this client saw it' if shared else ''}: {names}."
+        down = names and f"{DOWN}{', as far as is known after the takeover' if shared else ''}: {names}."
         nodes = some_of(sorted(self.disk_pressure))
         return f"{down} {DISK_PRESSURE}: {nodes}.".strip() if nodes else down

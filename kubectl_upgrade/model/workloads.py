@@ -12,6 +12,14 @@ STATEFUL_SET = "StatefulSet"
 RUNNER = "EphemeralRunner.actions.github.com"
 
 
+def may_serve_without_restarts(kind: str) -> bool:
+    """Whether pods of this controller may serve although they run to completion, like those of a virtual machine.
+
+    That is possible for any custom resource, whose kind has its API group. A runner exists for a single job.
+    """
+    return "." in kind and kind != RUNNER
+
+
 @dataclass(frozen=True, slots=True)
 class Deadline:
     """The activeDeadlineSeconds of a pod or a Job, and the startTime from which they count."""

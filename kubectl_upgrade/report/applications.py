@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from kubectl_upgrade.model.downtime import DOWN, DownWorkload
 from kubectl_upgrade.model.text import duration, natural_sort_key, some_of, visible
-from kubectl_upgrade.planfile.ids import TargetId
+from kubectl_upgrade.planfile.ids import StepId, TargetId
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import JournalState
@@ -31,8 +32,10 @@ class UndrainedNodes:
 
 
 def undrained_nodes(past: JournalState) -> UndrainedNodes | None:
-    """None if there are none."""
+    """None if there are none. A node that another stage has drained is only named with the pods that have changed."""
+    drained = {step.target for step in map(StepId.parse, filter(_is_drain, past.steps_begun))}
     stages = [(TargetId.parse(subject).target, pods) for subject, pods in past.changed_pods.items()]
+    stages = [(node, pods) for node, pods in stages if pods or node not in drained]
     changed = [ChangedPod(name, node, how) for node, pods in stages for name, how in sorted(pods.items())]
     return UndrainedNodes(sorted({node for node, _ in stages}, key=natural_sort_key), changed) if stages else None
 
@@ -51,7 +54,13 @@ def undrained_section(undrained: UndrainedNodes | None) -> dict[str, list[str]]:
     if undrained is None:
         return {}
     lines = [f"Pod {pod.name} on {pod.node} was {pod.how}" for pod in undrained.pods]
-    return {f"Upgraded without a drain ({some_of(undrained.nodes)})": lines or ["no pod was restarted or replaced"]}
+    return {
+        f"Kubelet replaced without a drain ({some_of(undrained.nodes)})": lines or ["no pod was restarted or replaced"]
+    }
+
+
+def _is_drain(step_id: str) -> bool:
+    return step_id.endswith(f"/{DrainNode.NAME}")
 
 
 def _periods(workload: DownWorkload) -> str:

@@ -95,6 +95,7 @@ class Workloads:
         own = obj["spec"].get("terminationGracePeriodSeconds")
         end = self._cluster.epoch + timedelta(seconds=self._cluster.now + (own or DEFAULT_GRACE))
         obj["metadata"]["deletionTimestamp"] = f"{end:%Y-%m-%dT%H:%M:%SZ}"
+        obj["metadata"]["deletionGracePeriodSeconds"] = own or DEFAULT_GRACE
         store.touch(obj)
         self._pending.pop(obj["metadata"]["uid"], None)
         self._cluster.later(own or ENDS_AFTER, lambda: self._remove(obj))

@@ -85,6 +85,8 @@ class Replica(NamedTuple):
     """how long a container in a crash loop has to run before it counts as Ready"""
     terminates_at: float = 0
     """when its grace period ends, in seconds since 1970, if it is being deleted"""
+    deleted_at: float = 0
+    """when that period began"""
     created: float = 0
     """by the API server's clock, in seconds since 1970"""
     failed_at: float = 0
@@ -95,6 +97,10 @@ class Replica(NamedTuple):
     """its Ready condition is true, even if only between two crashes"""
     changed_at: float = 0
     """when that condition last changed, in seconds since 1970; 0 if it does not say"""
+    was_ready: bool = False
+    """it has lost that condition, as opposed to never having had it"""
+    finishes: bool = False
+    """it may run to completion"""
     restarts: int = 0
     """of all its containers"""
     exited_at: float = 0

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
+from math import inf
 from operator import itemgetter
 from typing import Any
 
@@ -54,6 +55,7 @@ from kubectl_upgrade.workloads.replicas import (
     owner_of,
     reason_and_message,
     replica,
+    server,
     with_deployment,
 )
 from kubectl_upgrade.workloads.shared_list import SharedList
@@ -163,14 +165,27 @@ class HealthReader:
             unread=frozenset(kind for kind, items in lists.items() if items is None),
         )
         if self.readiness:
-            await self.readiness.see_node(health, requested_at)
+            await self.readiness.see_pods(chain.from_iterable(health.instances.values()), requested_at)
         return NodeState(name=name, node=node, pods=pods or (), health=health)
 
-    async def note_drain(self, node: str, pods: Iterable[Json]) -> None:
+    async def note_drain(self, pods: Iterable[Json]) -> None:
         """Pass on the pods that a drain has just listed, so that their downtime is measured."""
         if self.readiness:
-            replicas = (replica(pod) for pod in pods if not has_finished(pod))
-            await self.readiness.see_drain(node, [*filter(None, replicas)])
+            await self.readiness.see_drain([*filter(None, map(server, pods))])
+
+    async def note_eviction(self, pod: Json) -> None:
+        """The same for a pod that it has just evicted, which may be gone before its next list."""
+        if self.readiness and (evicted := server(pod)):
+            await self.readiness.see_drain([evicted._replace(terminating=True, deleted_at=inf)])
+
+    async def look_for_outages(self, baseline: Baseline) -> bool:
+        """List all pods, only to measure downtime. False if RBAC forbids it."""
+        requested_at = self.world.clock.now().timestamp()
+        pods = await self._pods(_PODS)
+        if self.readiness and pods is not None:
+            health = await self.with_owners(Health(instances=_grouped(pods)), baseline.entries)
+            await self.readiness.see_workloads(health, requested_at, is_cluster=True)
+        return pods is not None
 
     async def pods_of(self, workloads: Collection[Workload]) -> Health | None:
         """List the pods of these workloads, possibly with those of others. None if RBAC forbids it."""
@@ -267,7 +282,11 @@ class HealthReader:
             return parsed._replace(ready=is_running and not parsed.crash_looping) if parsed else None
 
         pods = await self._list(f"/api/v1/namespaces/{namespace}/pods", keep, shape=ReplicaShape, fields=UNFINISHED)
-        return None if pods is None else Health(instances=_grouped(pods))
+        if pods is None:
+            return None
+        if self.readiness:
+            await self.readiness.see_pods((pod for pod in pods if pod.finishes), now)
+        return Health(instances=_grouped(pods))
 
     async def start_seconds(self, workload: Workload, pod: str) -> int:
         """How long the pod may take to start, according to its probes and its controller."""
@@ -300,8 +319,14 @@ class HealthReader:
         return {workload: owners[workload] for workload in workloads if workload in owners}
 
     async def _pods(self, path: str, labels: str = "") -> tuple[Replica, ...] | None:
-        keep = partial(replica, now=self.world.clock.now().timestamp())
-        return await self._list(path, keep, shape=ReplicaShape, labels=labels, fields=UNFINISHED)
+        """Pods that may run to completion are only used to measure outages."""
+        now = self.world.clock.now().timestamp()
+        pods = await self._list(path, partial(server, now=now), shape=ReplicaShape, labels=labels, fields=UNFINISHED)
+        if pods is None:
+            return None
+        if self.readiness:
+            await self.readiness.see_pods((pod for pod in pods if pod.finishes), now)
+        return tuple(pod for pod in pods if not pod.finishes)
 
     async def deleted_namespaces(self, workloads: Iterable[Workload]) -> set[str]:
         """Those namespaces of these workloads that are being deleted."""

@@ -1,22 +1,25 @@
-"""Works out when workloads had no Ready pod, from the lists of pods that a run requests anyway.
+"""Works out when workloads had no Ready pod, from the timestamps in the pods that a run lists anyway.
 
-Each pod is Ready for some periods, and a workload is down between those of all its pods. A pod that is being deleted
-counts for as long as it is Ready, because kube-proxy falls back on it. Times are in seconds since 1970, by our clock.
+Each pod is Ready for some periods, and a workload is down between those of all its pods. A terminating pod serves
+nobody, whatever its Ready condition says. Times are in seconds since 1970, by our clock.
 """
 
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 from math import inf
 
-from kubectl_upgrade.model.downtime import Span
-from kubectl_upgrade.workloads.health import STATEFUL_SET, Baseline, Health, Replica, Workload
+from kubectl_upgrade.model.downtime import Downtime, Span
+from kubectl_upgrade.workloads.health import POD, STATEFUL_SET, Baseline, Health, Owner, Replica, Workload
 from kubectl_upgrade.world import Clock
 
 # the API rounds its timestamps down to seconds
 _PRECISION_SECONDS = 1
-# half of the longest pause between two polls of a drain
-_UNSEEN_SECONDS = 5
+# how wrong the measured offset of a node's clock may be
+_SKEW_SECONDS = 3
+# the uid of the pod that stands for all those that an earlier apply has seen
+_EARLIER = ""
 
 
 @dataclass(slots=True)
@@ -36,12 +39,15 @@ class _Timeline:
     revisions: frozenset[str] = frozenset()
     wanted_at: float = 0
     """when it was last seen to want pods"""
-    is_drained: bool = False
+    deleted_at: float = -inf
+    """when a pod was last deleted while it was Ready"""
+    is_evicted: bool = False
+    """a drain has taken a pod, and none has been seen Ready since"""
     has_changed: bool = True
 
     def end(self, pod: _Pod, at: float) -> None:
         if pod.ready_since < inf:
-            self.served.append((pod.ready_since, at))
+            self.served.append((min(pod.ready_since, at), at))
             pod.ready_since, self.has_changed = inf, True
 
     def outages(self) -> list[Span]:
@@ -56,14 +62,17 @@ class _Timeline:
         gaps = ((before[1], min(after[0], back)) for before, after in pairwise([*merged, (inf, inf)]))
         return [(since, until) for since, until in gaps if until - since >= _PRECISION_SECONDS]
 
-    def gone_at(self, pod: _Pod, live: Sequence[Replica], clock_ahead: float) -> float:
-        """When a pod that has vanished was gone at the latest. Only a rollout starts new pods while old ones serve."""
-        revisions = {replica.revision for replica in live}
-        may_be_rollout = any(replica.serving for replica in live) and not revisions <= self.revisions
-        if not live or (may_be_rollout and live[0].workload.kind != STATEFUL_SET):
-            return inf
-        replaced = max(replica.created for replica in live) - clock_ahead
-        return max(replaced, pod.seen) if pod.replica.terminating or replaced + _PRECISION_SECONDS > pod.seen else inf
+    def may_be_rollout(self, live: Sequence[Replica]) -> bool:
+        """Whether these pods may have started while the old ones still served."""
+        is_new = not {replica.revision for replica in live} <= self.revisions
+        return is_new and any(replica.serving and replica.workload.kind != STATEFUL_SET for replica in live)
+
+    def back_at(self, ready_at: float, created: float) -> float:
+        """Correct the time at which a pod has become Ready, so that imprecise clocks neither hide nor invent a gap."""
+        if created + _PRECISION_SECONDS > self.deleted_at:
+            return max(ready_at, self.deleted_at + _PRECISION_SECONDS)
+        # a rollout deletes the old pod as soon as the new one is Ready
+        return min(ready_at, self.deleted_at) if ready_at - self.deleted_at < _SKEW_SECONDS else ready_at
 
 
 @dataclass(slots=True)
@@ -81,73 +90,92 @@ class Readiness:
     _earlier: dict[Workload, list[Span]] = field(default_factory=dict)
     """outages that precede a workload's timeline"""
     _recorded: dict[Workload, list[Span]] = field(default_factory=dict)
-    _draining: dict[str, Sequence[Replica]] = field(default_factory=dict)
+    _evicted: set[str] = field(default_factory=set)
+    """uids"""
+    _watched_until: float = 0
+    """by earlier applies"""
     _broken: set[Workload] = field(default_factory=set)
     """those that were crash-looping from the start, and so are Ready now and then"""
 
     @property
-    def down(self) -> list[Workload]:
-        """The workloads that have not been seen Ready again."""
-        return [workload for workload, spans in self._recorded.items() if spans and spans[-1][1] == inf]
+    def down(self) -> dict[Workload, float]:
+        """The workloads that have not been seen Ready again, and since when they have been down."""
+        return {workload: spans[-1][0] for workload, spans in self._recorded.items() if _is_ongoing(spans)}
 
-    async def begin(self, baseline: Baseline, outages: Mapping[Workload, Sequence[Span]], watched: float) -> None:
-        """Continue from what earlier applies knew. Their pods are unknown, so one stands for all of a workload.
-
-        `watched`: until when they have followed the workloads; 0 if the journal does not say.
-        """
-        last_seen = watched or baseline.taken_at or self._now()
+    def begin(self, baseline: Baseline, earlier: Downtime) -> None:
+        """Continue from what earlier applies knew. The next list of all pods shows what has happened since."""
+        outages = {Workload(*subject): spans for subject, spans in earlier.outages.items()}
+        began = baseline.taken_at or self._now()
+        self._watched_until = earlier.watched_until or began
         for workload in filter(lambda workload: workload.runs_pods, {*baseline.healthy, *outages}):
-            timeline = self._timelines[workload] = _Timeline(wanted_at=last_seen, is_drained=True)
             self._earlier[workload] = [span for span in outages.get(workload, ()) if span[1] < inf]
-            timeline.served = [(-inf, since) for since, until in outages.get(workload, ()) if until == inf]
-            if not timeline.served:
-                seen = max([last_seen - _UNSEEN_SECONDS, *(until for _, until in self._earlier[workload])])
-                timeline.pods[""] = _Pod(Replica(workload, "", ready=True), seen, ready_since=-inf)
-            if watched and workload in baseline.entries:
+            served = [(-inf, since) for since, until in outages.get(workload, ()) if until == inf]
+            if not served and workload not in baseline.entries:
+                continue
+            timeline = self._timelines[workload] = _Timeline(served=served, wanted_at=self._watched_until)
+            if served:
+                timeline.deleted_at, timeline.is_evicted = served[0][1], True
+            else:
+                seen = max([began, *(until for _, until in self._earlier[workload])])
+                timeline.pods[_EARLIER] = _Pod(Replica(workload, "", ready=True), seen, ready_since=-inf)
+            if earlier.watched_until and workload in baseline.entries:
                 timeline.revisions = baseline.entries[workload].revisions
-        if not await self._record_changes(list(self._timelines)):
-            await self.record({})
 
     async def see_workloads(self, health: Health, requested_at: float, *, is_cluster: bool = False) -> None:
         """Take in all pods of some workloads, or of the whole cluster."""
-        workloads = {*health.instances, *self._timelines} if is_cluster else set(health.instances)
+        workloads = {*health.instances, *self._timelines, *self._earlier} if is_cluster else set(health.instances)
         for workload in workloads:
             pods, live = health.instances.get(workload, ()), health.live(workload)
             if workload not in self._timelines and live and all(pod.crash_looping for pod in live):
                 self._broken.add(workload)
             if (timeline := self._see(workload, pods, requested_at)) is None:
                 continue
+            if earlier := timeline.pods.pop(_EARLIER, None):
+                timeline.end(earlier, self._served_until(timeline, earlier, pods))
             for uid in timeline.pods.keys() - {pod.uid for pod in pods}:
                 if timeline.pods[uid].seen <= requested_at:
-                    gone_at = timeline.gone_at(timeline.pods[uid], live, self._ahead(""))
-                    timeline.end(timeline.pods.pop(uid), min(gone_at, self._now()))
+                    vanished = timeline.pods.pop(uid)
+                    timeline.end(vanished, self._gone_at(timeline, vanished, live))
             timeline.revisions = health.tally(workload).revisions or timeline.revisions
             owner = health.owners.get(workload)
             if live or (owner and owner.replicas):
                 timeline.wanted_at = requested_at
-            elif owner or not timeline.is_drained or (is_cluster and not health.cordoned):
+                timeline.is_evicted &= all(pod.ready_since == inf for pod in timeline.pods.values())
+            elif owner or not timeline.is_evicted or workload.kind == POD:
                 self._forget(workload, requested_at)
         await self._record_changes(workloads)
 
-    async def see_node(self, health: Health, requested_at: float) -> None:
-        """Take in the pods of one node."""
-        for workload, pods in health.instances.items():
-            self._see(workload, pods, requested_at)
-        await self._record_changes(health.instances)
+    async def see_pods(self, pods: Iterable[Replica], requested_at: float) -> None:
+        """Take in some pods, such as those of one node.
 
-    async def see_drain(self, node: str, pods: Sequence[Replica]) -> None:
-        """Take in the pods that a drain has just found on its node. It polls, so it knows when one has gone."""
-        before, now = self._draining.get(node, ()), self._now()
-        self._draining[node], left = pods, {pod.uid for pod in pods}
+        One that may run to completion matters only as the replacement of an evicted one, until it is Ready. Otherwise
+        its end could not be told from an outage.
+        """
+        by_workload = defaultdict[Workload, list[Replica]](list)
         for pod in pods:
-            if timeline := self._see(pod.workload, [pod], now):
-                timeline.is_drained = True
-        for pod in before:
-            timeline = self._timelines.get(pod.workload)
-            if timeline and pod.uid not in left and (known := timeline.pods.get(pod.uid)):
-                timeline.end(known, min(known.seen + _UNSEEN_SECONDS, now))
-                known.seen = now
-        await self._record_changes(pod.workload for pod in (*before, *pods))
+            if not pod.finishes or pod.workload in self._timelines:
+                by_workload[pod.workload].append(pod)
+        for workload, own in by_workload.items():
+            timeline = self._see(workload, own, requested_at)
+            if timeline and all(pod.finishes for pod in own) and not _is_ongoing(timeline.outages()):
+                timeline.wanted_at = inf
+                self._forget(workload, inf)
+        await self._record_changes(by_workload)
+
+    async def see_drain(self, pods: Sequence[Replica]) -> None:
+        """Take in the pods that a drain has just found on its node, or evicted."""
+        for pod in [pod for pod in pods if pod.terminating and pod.ready and pod.uid not in self._evicted]:
+            self._evicted.add(pod.uid)
+            if pod.workload.runs_pods and pod.workload not in self._broken:
+                self._timelines.setdefault(pod.workload, _Timeline()).is_evicted = True
+        await self.see_pods(pods, self._now())
+
+    async def see_owners(self, owners: Mapping[Workload, Owner]) -> None:
+        """Take in what operators want. The outage of a workload that wants no pod is over."""
+        unwanted = [workload for workload, owner in owners.items() if not owner.replicas]
+        for workload in self._timelines.keys() & unwanted:
+            self._forget(workload, self._now())
+        await self._record_changes(unwanted)
 
     def _see(self, workload: Workload, pods: Sequence[Replica], requested_at: float) -> _Timeline | None:
         if workload not in self._timelines:
@@ -156,16 +184,19 @@ class Readiness:
                 return None
             self._timelines[workload] = _Timeline()
         timeline = self._timelines[workload]
-        for replica in pods:
+        for replica in sorted(pods, key=lambda replica: not replica.terminating):
             pod = timeline.pods.get(replica.uid)
             if pod is None:
-                pod = timeline.pods[replica.uid] = _Pod(replica, min(replica.created - self._ahead(""), requested_at))
-            elif pod.seen > requested_at:  # a later list has overtaken this one
+                pod = timeline.pods[replica.uid] = _Pod(replica, min(self._created(replica), requested_at))
+                self._follow(timeline, pod, replica)
+            elif pod.seen > requested_at or pod.replica.terminating:  # a later list has overtaken this one
                 continue
-            elif (pod.replica.serving, pod.replica.changed_at) == (replica.serving, replica.changed_at):
-                pod.replica, pod.seen = replica, requested_at
-                continue
-            self._follow(timeline, pod, replica)
+            elif (pod.replica.serving, pod.replica.changed_at) != (replica.serving, replica.changed_at):
+                self._follow(timeline, pod, replica)
+            if replica.terminating and pod.ready_since < inf:
+                deleted_at = max(self._deleted_at(replica), pod.seen)
+                timeline.end(pod, deleted_at)
+                timeline.deleted_at = max(timeline.deleted_at, deleted_at)
             pod.replica, pod.seen = replica, requested_at
         return timeline
 
@@ -173,24 +204,50 @@ class Readiness:
         """The pod is new, or its Ready condition has changed. The condition only dates the last of several changes."""
         now, ahead = self._now(), self._ahead(replica.node)
         changed = min(replica.changed_at - ahead, now)
-        interruptions = [changed if replica.changed_at else now]
+        interruptions = [changed if replica.changed_at else now, self._deleted_at(replica)]
         if replica.restarts > pod.replica.restarts and replica.exited_at:
             interruptions.append(replica.exited_at - ahead)
         if self.kubelet_restarts.get(replica.node, -inf) > pod.seen:
             interruptions.append(self.kubelet_restarts[replica.node])
         timeline.end(pod, max(min(interruptions), pod.seen))
-        if replica.serving:
-            pod.ready_since, timeline.has_changed = max(changed, pod.seen), True
+        if replica.serving and not (replica.terminating and changed > self._deleted_at(replica)):
+            pod.ready_since = timeline.back_at(max(changed, pod.seen), self._created(replica))
+            timeline.has_changed = True
+
+    def _gone_at(self, timeline: _Timeline, pod: _Pod, live: Sequence[Replica]) -> float:
+        """When a pod that has vanished was gone at the latest."""
+        if live and not timeline.may_be_rollout(live):
+            replaced = max(map(self._created, live))
+            if replaced + _PRECISION_SECONDS > pod.seen:
+                return min(max(replaced, pod.seen), self._now())
+        return self._now()
+
+    def _served_until(self, timeline: _Timeline, earlier: _Pod, pods: Sequence[Replica]) -> float:
+        """When the last of the pods that an earlier apply knew stopped serving, according to the present ones."""
+        may_be_rollout, ends = timeline.may_be_rollout([pod for pod in pods if not pod.terminating]), []
+        for pod in pods:
+            ahead, created = self._ahead(pod.node), self._created(pod)
+            changed, exited = pod.changed_at - ahead, pod.exited_at - ahead
+            is_unseen = created + _PRECISION_SECONDS > self._watched_until
+            if pod.terminating:
+                ends.append(min(self._deleted_at(pod), changed if pod.was_ready else inf))
+            elif pod.was_ready:
+                ends.append(changed)
+            elif not pod.serving or (is_unseen and not may_be_rollout):
+                ends.append(created if pod.changed_at or created > earlier.seen else inf)
+            else:
+                ends.append(exited if earlier.seen < exited < changed else max(changed, created))
+        return min(max(max(ends, default=inf), earlier.seen), self._now())
 
     def _forget(self, workload: Workload, requested_at: float) -> None:
-        """It was scaled to zero or deleted, which is no outage."""
+        """Stop following it. The time after it last wanted pods is no outage."""
         timeline = self._timelines[workload]
         if all(pod.seen <= requested_at for pod in timeline.pods.values()):
             spans = ((since, min(until, timeline.wanted_at)) for since, until in timeline.outages())
             self._earlier.setdefault(workload, []).extend(span for span in spans if span[0] < span[1])
             del self._timelines[workload]
 
-    async def _record_changes(self, workloads: Iterable[Workload]) -> bool:
+    async def _record_changes(self, workloads: Iterable[Workload]) -> None:
         changes = {}
         for workload in workloads:
             timeline, spans = self._timelines.get(workload), self._earlier.get(workload, [])
@@ -202,10 +259,19 @@ class Readiness:
                 changes[workload] = self._recorded[workload] = list(spans)
         if changes:
             await self.record(changes)
-        return bool(changes)
+
+    def _created(self, pod: Replica) -> float:
+        return pod.created - self._ahead("")
+
+    def _deleted_at(self, pod: Replica) -> float:
+        return min(pod.deleted_at - self._ahead(""), self._now()) if pod.terminating else inf
 
     def _ahead(self, node: str) -> float:
         return self.clocks_ahead.get(node, self.clocks_ahead.get("", 0))
 
     def _now(self) -> float:
         return self.clock.now().timestamp()
+
+
+def _is_ongoing(outages: Sequence[Span]) -> bool:
+    return bool(outages) and outages[-1][1] == inf

@@ -8,10 +8,11 @@ from math import inf
 from sys import intern
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pods import MIRROR, controller, is_ready
+from kubectl_upgrade.facts.pods import MIRROR, controller, is_ready, qualified_kind
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.workloads import may_serve_without_restarts
 from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     DAEMON_SET,
@@ -44,6 +45,8 @@ _SHORT_RUN_SECONDS = 60
 # the kubelet restarts a container at once, then after 10 s, and after 20 s only from its third crash in a row
 _THIRD_BACK_OFF_SECONDS = 20
 _LONGEST_REASON = 400
+# the kubelet sets a pod's startTime and its first conditions at nearly the same time
+_FIRST_STATUS_SECONDS = 5
 # all pods of a workload share one object
 _workload = lru_cache(20_000)(Workload)
 
@@ -85,6 +88,15 @@ def replica(pod: Json, now: float = inf) -> Replica | None:
     return None if runs_to_completion(pod) else instance(pod, now)
 
 
+def server(pod: Json, now: float = inf) -> Replica | None:
+    """Like `replica`, but also for an operator's pod that is never restarted, such as that of a virtual machine."""
+    if runs_to_completion(pod) and not (
+        (owner := controller(pod)) and may_serve_without_restarts(qualified_kind(owner))
+    ):
+        return None
+    return instance(pod, now)
+
+
 def runs_to_completion(pod: Json) -> bool:
     """Whether the pod's containers may exit for good, like those of a Job or a virtual machine."""
     return bool(pod["spec"].get("restartPolicy", "Always") != "Always")
@@ -106,6 +118,8 @@ def instance(pod: Json, now: float) -> Replica | None:
     unschedulable = _condition(pod, "PodScheduled").get("reason") == "Unschedulable"
     # the scheduler also reports Unschedulable while it preempts pods on the nominated node
     has_node = spec.get("nodeName") or pod.get("status", {}).get("nominatedNodeName")
+    terminates_at = epoch_seconds(metadata.get("deletionTimestamp"))
+    changed_at = transition_time(_condition(pod, "Ready"))
     return Replica(
         workload=workload,
         node=intern(spec.get("nodeName", "")),
@@ -120,15 +134,25 @@ def instance(pod: Json, now: float) -> Replica | None:
         crashed_at=max((crash.at for crash in crashes), default=0),
         crash_looping=not ready and _is_crash_looping(pod, crashes, now),
         proof_seconds=max((crash.proof_seconds for crash in crashes), default=0),
-        terminates_at=epoch_seconds(metadata.get("deletionTimestamp")),
+        terminates_at=terminates_at,
+        deleted_at=terminates_at and terminates_at - metadata.get("deletionGracePeriodSeconds", 0),
         created=created_at(pod),
         failed_at=0 if ready else _failed_at(pod, crashes),
         of_rollout=_ROLLOUT_HASH in (metadata.get("labels") or {}),
         serving=serving,
-        changed_at=transition_time(_condition(pod, "Ready")),
+        changed_at=changed_at,
+        was_ready=not serving and is_after_start(pod, changed_at),
+        finishes=runs_to_completion(pod),
         restarts=sum(container["restartCount"] for container in restarted),
         exited_at=max(map(epoch_seconds, exits), default=0),
     )
+
+
+def is_after_start(pod: Json, at: float) -> bool:
+    """Whether the pod is running, and a change at this time came after its first status."""
+    status = pod.get("status", {})
+    accepted = epoch_seconds(status.get("startTime")) or created_at(pod)
+    return status.get("phase") == "Running" and at > accepted + _FIRST_STATUS_SECONDS
 
 
 def is_between_crashes(pod: Json, now: float) -> bool:

@@ -12,6 +12,7 @@ from kubectl_upgrade.workloads.replicas import (
     container_statuses,
     epoch_seconds,
     instance,
+    is_after_start,
     is_between_crashes,
     runs_to_completion,
     transition_time,
@@ -28,8 +29,6 @@ _GATED = "SchedulingGated"
 _START_SECONDS = 120
 # Kubernetes' default progress deadline. A pod that became Ready later than this has probably been Ready before.
 _LONGEST_USUAL_START_SECONDS = 600
-# the kubelet sets a pod's startTime and its first conditions at nearly the same time
-_FIRST_STATUS_SECONDS = 5
 
 
 class Pod(NamedTuple):
@@ -124,8 +123,7 @@ def _has_start_error(raw: Json) -> bool:
 
 def _start_seconds(raw: Json, replica: Replica) -> int:
     status = raw.get("status", {})
-    accepted = epoch_seconds(status.get("startTime")) or replica.created
-    was_ready = status.get("phase") == "Running" and replica.failed_at > accepted + _FIRST_STATUS_SECONDS
+    was_ready = is_after_start(raw, replica.failed_at)
     has_exited = any(container.get("restartCount") for container in status.get("containerStatuses") or ())
     if was_ready or has_exited or _has_start_error(raw) or replica.reason.startswith(_GATED):
         return 0

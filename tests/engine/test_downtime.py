@@ -98,12 +98,12 @@ async def test_a_run_without_an_outage_names_none():
     assert (report_data(operator)["downtime"], lines_with("\n".join(lines), "Down")) == ([], [])
 
 
-@pytest.mark.slow
-async def test_a_pod_that_serves_while_it_terminates_is_not_down_yet():
+async def test_a_terminating_pod_serves_nobody_although_it_stays_ready():
     operator = site()
     for app in ("db", "solo"):
         pods_of(operator.model, app)[0]["spec"]["terminationGracePeriodSeconds"] = 25
     measured, _ = await upgrade(operator)
+    assert measured["shop/db"] > 25 + 20
     assert_agrees(operator, measured, "shop/db", "shop/solo")
 
 
@@ -263,16 +263,17 @@ async def test_the_figures_survive_a_killed_client(point):
 
 
 @pytest.mark.slow
-async def test_a_client_that_takes_over_says_that_it_has_seen_only_a_part():
+async def test_a_client_that_takes_over_from_a_killed_one_dates_the_outages_by_the_pods():
     operator = site()
     plan = await operator.plan(options=options())
-    await operator.plan_and_crash(
-        Fault(kind="client-kill", call="nodes.start", node="w1", action="replace-kubelet"), plan
-    )
     successor = operator.successor()
-    async with measuring_outages(operator.model, "shop/db") as measured:
+    async with measuring_outages(operator.model) as measured:
+        await operator.plan_and_crash(
+            Fault(kind="client-kill", call="nodes.start", node="w1", action="replace-kubelet"), plan
+        )
+        await asyncio.sleep(200)
         history = await successor.apply(plan, await operator.run_id())
-    assert reported_outages(successor)["shop/db"] == pytest.approx(measured["shop/db"], abs=10)
+    assert_agrees(successor, measured, "shop/db", "shop/solo")
     golden.check(history.with_downtime(), "shop/db")
 
 

@@ -21,9 +21,10 @@ def set_ready(model, pod, *, ready):
 
 
 def is_serving(pod):
-    """The condition `serving` of its endpoint, which does not depend on whether the pod is being deleted."""
+    """The condition `ready` of its endpoint, which is false once the pod is being deleted."""
     conditions = pod["status"].get("conditions", ())
-    return any((condition["type"], condition["status"]) == ("Ready", "True") for condition in conditions)
+    is_ready = any((condition["type"], condition["status"]) == ("Ready", "True") for condition in conditions)
+    return is_ready and "deletionTimestamp" not in pod["metadata"]
 
 
 def date_conditions(model):

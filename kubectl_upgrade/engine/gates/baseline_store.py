@@ -1,28 +1,32 @@
 """Keeps a run's health baseline in its journal, and in a Lease for a client that takes over without the journal.
 
-The baseline is not in the lock, because that is read before every change.
+The Lease also has the run's outages. Neither is in the lock, because that is read before every change.
 """
 
 import zlib
-from dataclasses import replace
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from itertools import accumulate
 
 import msgspec
 
 from kubectl_upgrade.engine.gates import snapshot_store
+from kubectl_upgrade.engine.gates.outage_store import decode_outages, encode_outages
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.model.downtime import Downtime, Span
+from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.names import BASELINE_NAME, BASELINE_PATH, LOCK_COLLECTION, LOCK_NAME
 from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.workloads.excuses.uncounted import SHORTENED_BASELINE
 from kubectl_upgrade.workloads.health import Baseline, BaselineEntry, Workload
+from kubectl_upgrade.world import Cluster
 
-_RUN, _BASELINE = "upgrade-cp/run", "upgrade-cp/baseline"
+_RUN, _BASELINE, _OUTAGES = "upgrade-cp/run", "upgrade-cp/baseline", "upgrade-cp/outages"
 # the API server allows 256 KiB for all annotations of an object
 _LONGEST = 250_000
 # if both do not fit, the snapshot from before the run gets this much of it
@@ -56,6 +60,11 @@ class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
     cordoned: list[str] = []
     crash_looping: list[tuple[Workload, int]] = []
     before: str = ""
+
+
+@dataclass(slots=True)
+class _InLease:
+    outages: dict[tuple[str, str], list[Span]] = field(default_factory=dict)
 
 
 def encode_baseline(baseline: Baseline) -> str:
@@ -125,14 +134,32 @@ async def load(run: Run) -> Baseline | None:
     """The baseline that an earlier apply of this run took, if there is one."""
     if run.history.baseline:
         return decode_baseline(run.history.baseline)
+    return (await run.api(lambda: read_lease(run.world.cluster, run.fence.run)))[0]
+
+
+async def read_lease(cluster: Cluster, run_id: str, api_ahead: float = 0) -> tuple[Baseline | None, Downtime]:
+    """What the run's clients have shared, if anything. `api_ahead`: how far the API servers' clock is ahead of ours."""
     try:
-        lease = await run.api(lambda: run.world.cluster.get(BASELINE_PATH))
+        annotations = (await cluster.get(BASELINE_PATH))["metadata"].get("annotations") or {}
     except ApiError as error:
         if unanswered(error):
             raise
-        return None
-    annotations = lease["metadata"].get("annotations") or {}
-    return decode_baseline(annotations.get(_BASELINE, "")) if annotations.get(_RUN) == run.fence.run else None
+        annotations = {}
+    if annotations.get(_RUN) != run_id:
+        return None, Downtime()
+    return decode_baseline(annotations.get(_BASELINE, "")), decode_outages(annotations.get(_OUTAGES, ""), api_ahead)
+
+
+async def share_outages(run: Run) -> None:
+    """Write the outages to the Lease if they have changed. Try once, because the API server may be what is down."""
+    if (outages := dict(run.history.downtime.outages)) != run.state(_InLease).outages:
+        with suppress(AccessError):
+            await run.cluster.patch(BASELINE_PATH, {"metadata": {"annotations": {_OUTAGES: _outages(run)}}})
+            run.state(_InLease).outages = outages
+
+
+def _outages(run: Run) -> str:
+    return encode_outages(run.history.downtime, run.world.clock.now().timestamp(), run.clocks_ahead.get("", 0))
 
 
 async def save(run: Run, baseline: Baseline) -> None:
@@ -172,13 +199,15 @@ async def _write_lease(run: Run, text: str) -> None:
     held = await lock.require(run.world.cluster, run.fence)
     # the garbage collector deletes it together with the lock, even if an earlier release ends the run
     owner = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "name": LOCK_NAME, "uid": held.uid}
-    wanted = {"annotations": {_RUN: run.fence.run, _BASELINE: text}, "ownerReferences": [owner]}
+    # in one write, so that the time up to which the outages are known also applies to the baseline
+    annotations = {_RUN: run.fence.run, _BASELINE: text, _OUTAGES: _outages(run)}
+    wanted, outages = {"annotations": annotations, "ownerReferences": [owner]}, dict(run.history.downtime.outages)
     try:
         # read first: the RBAC role of an earlier release can create this Lease, but cannot read it
-        current = (await run.world.cluster.get(BASELINE_PATH))["metadata"]
-        if not wanted.items() <= current.items():
-            await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
+        await run.world.cluster.get(BASELINE_PATH)
+        await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
     except NotFoundError:
         metadata = {"name": BASELINE_NAME, "namespace": "kube-system", **wanted}
         body = {"apiVersion": owner["apiVersion"], "kind": "Lease", "metadata": metadata, "spec": {}}
         await run.cluster.create(LOCK_COLLECTION, body)
+    run.state(_InLease).outages = outages

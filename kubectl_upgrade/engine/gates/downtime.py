@@ -3,12 +3,13 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from math import inf
+from dataclasses import replace
 
+from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.downtime import Span
+from kubectl_upgrade.model.downtime import Downtime, Span, as_stored
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.workloads.health import Baseline, Workload
@@ -19,18 +20,30 @@ _LAST_LOOK_SECONDS = 5
 
 async def follow_readiness(run: Run, baseline: Baseline | None) -> None:
     """Start with the next list of pods. `baseline`: that of an earlier apply, if it has changed nodes."""
-    earlier = run.history.downtime
 
     async def record(outages: Mapping[Workload, Sequence[Span]]) -> None:
-        workloads = [
-            (*workload, [(round(since, 3), None if until == inf else round(until, 3)) for since, until in spans])
-            for workload, spans in sorted(outages.items())
-        ]
-        await run.history.record(journal_event.Outages(workloads=workloads))
+        await run.history.record(journal_event.Outages(workloads=as_stored(outages)))
+        # another machine finds the other outages by comparing the pods with the baseline
+        if run.replicas.baseline and not outages.keys() <= run.replicas.baseline.entries.keys():
+            await baseline_store.share_outages(run)
 
-    outages = {Workload(*subject): spans for subject, spans in earlier.outages.items()}
     run.health.readiness = Readiness(run.world.clock, run.clocks_ahead, record)
-    await run.health.readiness.begin(baseline or Baseline(entries={}), outages, earlier.watched_until)
+    run.health.readiness.begin(baseline or Baseline(entries={}), await _known_outages(run))
+    if baseline:  # now, because the next drain may evict the pods that show what has happened between two applies
+        await run.api(lambda: run.health.look_for_outages(baseline))
+    await record({})
+
+
+async def _known_outages(run: Run) -> Downtime:
+    """Those in this journal, and those that another client has seen since."""
+    own = run.history.downtime
+    if run.history.is_complete:
+        return own
+    api_ahead = run.clocks_ahead.get("", 0)
+    _, shared = await run.api(lambda: baseline_store.read_lease(run.world.cluster, run.fence.run, api_ahead))
+    if shared.watched_until <= own.watched_until:
+        return own
+    return replace(shared, outages=own.outages | shared.outages)
 
 
 async def note_kubelet_restart(call: StepCall[Step]) -> None:
@@ -42,8 +55,10 @@ async def note_kubelet_restart(call: StepCall[Step]) -> None:
 
 
 async def look_at_outages(run: Run) -> None:
-    """Before an early exit, find out whether the workloads that were down are back."""
-    if run.health.readiness and (down := run.health.readiness.down):
+    """Before an early exit, find out whether the workloads that were down are back, and tell other machines."""
+    if run.health.readiness:
         with suppress(UpgradeError, TimeoutError):
             async with asyncio.timeout(_LAST_LOOK_SECONDS):
-                await run.health.pods_of(down)
+                if down := run.health.readiness.down:
+                    await run.health.pods_of(down)
+                await baseline_store.share_outages(run)

@@ -246,6 +246,7 @@ class _Comparison:
         baseline = await ensure_baseline(run)
         if baseline_store.encode_baseline(baseline) != run.history.baseline:
             await baseline_store.save(run, baseline)
+        await baseline_store.share_outages(run)
         return recovery.latest
 
     def _scope(self, health: Health) -> Scope:

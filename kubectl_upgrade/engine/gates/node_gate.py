@@ -166,6 +166,8 @@ class _NodeComparison:
         health = await run.health.with_owners(health, recorded, read_owners=shared_reads(run).owners)
         custom_owners = await self._custom_owners(workloads, health)
         health = replace(health, owners={**health.owners, **custom_owners})
+        if run.health.readiness:
+            await run.health.readiness.see_owners(custom_owners)
 
         # This node does not wait for pods on another node whose steps have failed.
         records, scope = run.state(NodeRecords), scope_of(run)

@@ -31,6 +31,7 @@ from kubectl_upgrade.workloads.health import (
     DAEMON_SET,
     ENDPOINT,
     NODE,
+    POD,
     STATEFUL_SET,
     Baseline,
     BaselineEntry,
@@ -79,7 +80,8 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     ready_here = {workload: healthy_here[workload].replicas for workload in replicated if workload in healthy_here}
     expected = _per_node_entries(run, name, healthy_here)
     expected |= {workload: _expected_replicas(run, workload, health) for workload in ready_here}
-    if stage.steps_of(DrainNode):
+    is_drained = bool(stage.steps_of(DrainNode))
+    if is_drained:
         _note_moves(run, health, replicated)
     record = NodeRecord(
         subject=str(stage_target),
@@ -94,7 +96,8 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     )
     if phase < Phase.DISRUPTED:
         await record_undrained_pods(run, stage_target, state)
-    if has_earlier_failures:
+    # Once a pod without a controller is gone, only the baseline shows that it existed, and that a drain has taken it.
+    if has_earlier_failures or (is_drained and any(workload.kind == POD for workload in replicated)):
         await baseline_store.save(run, _baseline(run))
     await save_record(run, name, earlier_record.extended(record) if earlier_record else record)
 
@@ -217,7 +220,7 @@ def _note_moves(run: Run, health: Health, workloads: Iterable[Workload]) -> None
     baseline = _baseline(run)
     entries = {}
     for workload in workloads:
-        if entry := baseline.entries.get(workload):
+        if entry := baseline.entries.get(workload, BaselineEntry() if workload.kind == POD else None):
             tally = health.tally(workload)
             moved_after = tally.newest if entry.moved_after is None else entry.moved_after
             # A StatefulSet may recreate an evicted pod from a revision that no pod has yet.

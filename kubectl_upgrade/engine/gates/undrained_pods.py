@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods import pod_name
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.traits import installs_kubelet
@@ -28,6 +29,9 @@ async def record_undrained_pods(run: Run, stage_target: StageTarget, state: Node
     stage, now = stage_target.stage, run.world.clock.now().timestamp()
     run.state(_Watched).nodes.pop(state.name, None)
     if not (stage.has(installs_kubelet) and stage.changes_kubelet_undrained) or DAEMON_SET in state.health.unread:
+        return
+    # a rollback's second pass over the control plane restores a kubelet that its first pass has already installed
+    if Version.parse(state.node["status"]["nodeInfo"]["kubeletVersion"]) == stage_target.hop.to:
         return
     pods = {}
     for raw in state.pods:

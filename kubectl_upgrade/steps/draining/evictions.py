@@ -93,7 +93,7 @@ class Evictions:
     async def remaining(self) -> list[Json]:
         """List the pods that still have to leave the node."""
         pods = [pod for pod in await self._on_node.fresh() if must_move(pod)]
-        await self.context.replicas.health.note_drain(self.context.node.name, pods)
+        await self.context.replicas.health.note_drain(pods)
         # Only the pods of the first call count: a replacement that tolerates the cordon would return every time.
         if self._to_evict is None:
             self._to_evict = frozenset(_uid(pod) for pod in pods)
@@ -239,6 +239,7 @@ class Evictions:
             self._wait_reasons[uid] = await self._refusals.why(pod, error)
             self._report(f"waiting for {pod_name(pod)}: {self._wait_reasons[uid]}", once=self._wait_reasons[uid])
         else:
+            await self.context.replicas.health.note_eviction(pod)
             self._wait_reasons.pop(uid, None)
             grace = pod["spec"].get("terminationGracePeriodSeconds", _DEFAULT_GRACE)
             if grace > _LONG_GRACE:
