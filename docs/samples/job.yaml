@@ -7,7 +7,8 @@ spec:
   podFailurePolicy:
     rules:
     - {action: Ignore, onPodConditions: [{type: DisruptionTarget}]}
-    # start another pod only if the cluster was unreachable (6), or the pod was killed (137) or deleted (143)
+    # start another pod only if the cluster was unreachable (6), or the pod was killed (137) or deleted (143).
+    # A pause (8), a failure (5) and an application that is down (9) need a person.
     - {action: FailJob, onExitCodes: {operator: NotIn, values: [6, 137, 143]}}
   template:
     spec:

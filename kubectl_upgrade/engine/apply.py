@@ -115,7 +115,7 @@ async def _require_not_finished(run: Run, campaign: Campaign | None) -> None:
     """Release the lock again if another client of the campaign finished the plan just before this run took it."""
     if campaign is not None and (result := await result_of(run.world, run.plan, campaign)) is not None:
         await clean_up(run)
-        raise await error_for_finished_run(run.world, run.plan, result)
+        raise await error_for_finished_run(run.world, run.plan, result, campaign)
 
 
 async def _open_journal(world: World, ready: ReadyPlan) -> Journal:

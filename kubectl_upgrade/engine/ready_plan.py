@@ -49,8 +49,8 @@ async def preflight(
     Changes nothing.
 
     `take_over`: id of a run to continue although another client started it. Raises LockedError, PlanError (stale or
-    expired), AccessError, PreflightError or UsageError; in a campaign also AlreadyDoneError, and a stop that needs
-    an approval. `typed` is only for the advice in errors.
+    expired), AccessError, PreflightError or UsageError; in a campaign also AlreadyDoneError, OutageError, and a stop
+    that needs an approval. `typed` is only for the advice in errors.
     """
     if take_over:
         return await _check_taken_over_run(world, plan, take_over, campaign)
@@ -121,7 +121,7 @@ async def _check_taken_over_run(world: World, plan: Plan, wanted: str, campaign:
         )
     await _require_hooks(world, plan)
     if campaign is not None and (result := await result_of(world, plan, campaign)) is not None:
-        raise await error_for_finished_run(world, plan, result)
+        raise await error_for_finished_run(world, plan, result, campaign)
     await _require_able_client(world, plan, campaign)
     examined = await examine(world, plan, run=takeover.run)
     return ReadyPlan(plan=plan, takeover=takeover, examined=examined, locked=takeover.holder is not None)

@@ -52,6 +52,8 @@ class Comparison:
     compared: int
     """how many workloads want pods"""
     worse: tuple[Problem, ...] = ()
+    left_down: tuple[Problem, ...] = ()
+    """the workloads for which `apply` exits with 9"""
     still_unhealthy: tuple[Problem, ...] = ()
     unread: tuple[str, ...] = ()
     """what could not be compared, and why"""
@@ -86,6 +88,7 @@ class Comparison:
         return {
             "compared": self.compared,
             "worse": [problem.as_stored() for problem in self.worse],
+            "leftDown": [problem.as_stored() for problem in self.left_down],
             "stillUnhealthy": [problem.as_stored() for problem in self.still_unhealthy],
             "unread": list(self.unread),
             "recovered": [problem.as_stored() for problem in self.recovered],
@@ -99,6 +102,7 @@ class Comparison:
         return cls(
             compared=stored["compared"],
             worse=tuple(map(Problem.of, stored["worse"])),
+            left_down=tuple(map(Problem.of, stored.get("leftDown", ()))),
             still_unhealthy=tuple(map(Problem.of, stored["stillUnhealthy"])),
             unread=tuple(stored["unread"]),
             recovered=tuple(map(Problem.of, stored.get("recovered", ()))),

@@ -14,6 +14,7 @@ UpgradeError
 │       ├── NotFoundError
 │       └── ConflictError
 ├── LockedError         7  another client holds the lock
+├── OutageError         9  the run has finished, but an application is down
 └── StoppedError        8  stopped on request
     ├── WindowClosedError  stopped until a maintenance window opens
     ├── AlreadyDoneError   0  this plan has already been applied
@@ -213,6 +214,12 @@ class LockedError(UpgradeError):
     """Another run holds the cluster or a node."""
 
     exit_code = 7
+
+
+class OutageError(UpgradeError):
+    """The run has finished and cleaned up, but a workload that was Ready before it has no Ready pod."""
+
+    exit_code = 9
 
 
 class StoppedError(UpgradeError):

@@ -223,6 +223,7 @@ class StoredComparison(TypedDict):
     worse: list[StoredProblem]
     stillUnhealthy: list[StoredProblem]
     unread: list[str]
+    leftDown: NotRequired[list[StoredProblem]]
     recovered: NotRequired[list[StoredProblem]]
     starting: NotRequired[list[StoredProblem]]
     oneOffFailures: NotRequired[list[StoredProblem]]

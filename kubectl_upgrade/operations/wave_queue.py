@@ -7,8 +7,8 @@ from dataclasses import replace
 from kubectl_upgrade.engine.campaigns.campaign import Campaign
 from kubectl_upgrade.operations.wave_state import ClusterState
 
-# These runs may have left a node drained, so they continue even after too many failures.
-_URGENT = ("running", "failed")
+# These runs may have left a node drained, so they continue even after too many failures. An outage may be over.
+_URGENT = ("running", "failed", "outage")
 _NOT_RESUMED = {"failed", "blocked", "unreachable", "stale", "invalid"}
 
 
@@ -18,7 +18,7 @@ def needs_apply(cluster: ClusterState, campaign: Campaign | None) -> bool:
         return False  # forgetting --campaign must not pass the pauses of a whole fleet, or reboot it again
     if cluster.state in {"paused", "failed"}:
         return campaign is not None and cluster.approval in campaign.approved
-    return cluster.state in {"pending", "running", "waiting", "unreachable"}
+    return cluster.state in {"pending", "running", "waiting", "unreachable", "outage"}
 
 
 def needs_prepare(cluster: ClusterState) -> bool:
@@ -42,9 +42,10 @@ class WaveQueue:
 
     @property
     def failures(self) -> list[str]:
-        """Clusters whose run has failed after it changed a node, now or earlier. A retry counts until it succeeds.
+        """Clusters whose run has failed after it changed a node, or has left an application down, now or earlier.
 
-        So does an interrupted run whose API server is unavailable: it may have failed without being able to record it.
+        A retry counts until it succeeds. So does an interrupted run whose API server is unavailable: it may have failed
+        without being able to record it.
         """
         return [name for name, cluster in self.states.items() if cluster.state in _URGENT and cluster.changed]
 
@@ -62,7 +63,7 @@ class WaveQueue:
     def finish(self, context: str, cluster: ClusterState) -> None:
         """Record how a cluster's run has ended. An unfinished run that could not even be resumed counts as failed."""
         before = self.states[context]
-        unfinished = before.state == "running" or (before.state == "failed" and before.changed)
+        unfinished = before.state == "running" or (before.state in _URGENT and before.changed)
         if unfinished and cluster.state in _NOT_RESUMED:
             cluster = replace(cluster, state="failed", changed=True)
         self.states[context] = cluster

@@ -111,6 +111,8 @@ class _Reader:
         failed = list(failures(pods, jobs, before.taken or inf, self.now))
         stuck, slow = not_started(pods, jobs, self.now)
         once = {checksum(pod.replica.uid): pod for pod in pods if pod.runs_once and not pod.replica.terminating}
+        machines = (pod.replica for pod in once.values() if pod.replica.workload.kind not in {JOB, POD})
+        ready |= Counter(replica.workload for replica in machines if replica.ready)
 
         static = [pod.replica for pod in serving if pod.replica.workload.kind == STATIC_POD]
         if PODS not in self.unread:

@@ -113,7 +113,7 @@ class Snapshot:
     """in seconds since 1970; 0 if an earlier release has stored it"""
     states: Mapping[Subject, State] = field(default_factory=dict)
     ready: Mapping[Subject, int] | None = None
-    """the Ready pods of every workload; None if they were not stored"""
+    """the Ready pods of every workload that has any, also of virtual machines; None if they were not stored"""
     boots: Mapping[str, str] = field(default_factory=dict)
     """node → the beginning of its boot ID"""
     present: Mapping[Subject, frozenset[str]] = field(default_factory=dict)

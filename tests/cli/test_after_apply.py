@@ -100,6 +100,18 @@ def test_a_pause_an_upgrade_a_repetition_and_an_unreachable_cluster(tmp_path):
     assert "eu-2: unreachable" in found[4]["SUMMARY"]
 
 
+@pytest.mark.slow
+def test_an_application_that_is_down_at_the_end_is_a_failure(tmp_path):
+    hooks = install(tmp_path / "hooks")
+    with closing(Fleet(tmp_path)) as fleet:
+        fleet.break_during_run(fleet.add("eu-1", "upgrade"), "checkout")
+        done = fleet.run("apply", fleet.plan_of("eu-1"), "--context=eu-1", "--yes", f"--hooks={hooks}")
+    (call,) = calls(hooks)
+    assert (done.returncode, call["EXIT_CODE"], call["RESULT"]) == (9, "9", "failed")
+    assert "v1.35.4" in call["SUMMARY"]
+    assert "shop/checkout" in call["SUMMARY"].splitlines()[-2]
+
+
 @pytest.mark.parametrize(
     ("text", "mode", "named"),
     [("echo 401; exit 9", 0o700, "401"), ("true", 0o600, "chmod +x"), ("true", 0o777, "go-w")],

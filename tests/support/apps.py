@@ -7,7 +7,7 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, PODS, REPLICA_SETS
 from tests.support import harm
 from tests.support.add_ons import repeat
-from tests.support.health_gate import pods_of
+from tests.support.health_gate import crash, pods_of
 
 _SYNC_SECONDS = 5
 
@@ -150,6 +150,21 @@ class App:
 
     def _set_progress(self, reason):
         self.deployment["status"]["conditions"] = [{"type": "Progressing", "status": "True", "reason": reason}]
+
+
+def break_by_release(app):
+    """Its owners replace all of its pods with ones that crash. The health gate does not stop a run for that."""
+    workloads, spec = app.model.workloads, app.deployment["spec"]
+    spec["template"]["spec"]["containers"][0]["image"] += "-bug"
+    spec["strategy"] = {"type": "Recreate"}
+    app.deployment["status"]["conditions"] = [{"type": "Progressing", "status": "True", "reason": "ReplicaSetUpdated"}]
+    old, new = app.pods, workloads.replica_set(app.deployment)
+    app.replica_sets[0]["spec"]["replicas"] = 0
+    app.replica_sets.append(new)
+    for pod in old:
+        harm.delete(app.model, PODS, pod)
+        workloads.start(new, pod["spec"]["nodeName"], at_once=True)
+    crash(app.model, app.label)
 
 
 def _size(replica_set):

@@ -6,6 +6,7 @@ from itertools import count
 
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, ClusterState, read_campaign_state
+from kubectl_upgrade.engine.outage import require_no_outage
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.versions import Version
@@ -41,7 +42,8 @@ class Scheduler:
             who=f"job@pod-{number}", watch=lambda _: None, stop=Stop(), limits=self.limits, campaign=campaign
         )
         try:
-            await execute(world, await preflight(world, self.plan, take_over, campaign), options)
+            history = await execute(world, await preflight(world, self.plan, take_over, campaign), options)
+            await require_no_outage(world, history, campaign)
         except ClientKilled:
             return KILLED
         except UpgradeError as error:

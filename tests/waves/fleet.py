@@ -28,6 +28,7 @@ from kubectl_upgrade.simulation.loop import VirtualLoop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder, MemoryJournal
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support.apps import App, break_by_release
 
 ROOT = Path(__file__).parents[2]
 TO = "v1.35.4"
@@ -121,6 +122,16 @@ class Fleet:
         """Add a cluster without a plan."""
         self.sites[context] = Site(kind, model, VirtualLoop(seed=len(self.sites)))
         return self.sites[context]
+
+    def break_during_run(self, site: Site, name: str) -> None:
+        """Add an application, whose owners release a broken version once the worker is upgraded."""
+        app = App(site.model, name, "w1", space="shop")
+
+        def release(*_):
+            if "w1" in site.upgraded and app.ready and not app.is_rolling_out:
+                break_by_release(app)
+
+        self.on_call = release
 
     @property
     def connected(self) -> bool:

@@ -11,6 +11,7 @@ import pytest
 from kubectl_upgrade.simulation.faults import Fault
 from tests.cli.operator_shell import copied
 from tests.cli.program import PROGRAM
+from tests.support.health_gate import repair
 from tests.support.operator import assert_upgraded
 from tests.waves.kills import campaign_with_kills
 from tests.world.api_server import certificate, serving
@@ -49,6 +50,32 @@ def test_prepare_apply_and_status_name_each_context(fleet):
         assert rows == [("eu-1", "done", "", ""), ("eu-2", "paused", "v1.35.4/canary", approval)]
         assert ["healthy" in one["health"] for one in clusters] == [True, False]
     assert [one["nodesAtTarget"] for one in status["clusters"]] == [1, 2]
+
+
+@pytest.mark.slow
+def test_an_outage_halts_a_campaign_until_the_application_recovers(fleet):
+    site = fleet.add("eu-1", "upgrade")
+    fleet.add("eu-2")
+    fleet.break_during_run(site, "checkout")
+
+    def states(done):
+        return [one["state"] for one in json.loads(done.stdout.splitlines()[-1])["clusters"]]
+
+    apply, status = (
+        ("apply", fleet.plans, "--campaign=c", "--yes", "--progress=json"),
+        ("status", fleet.plans, "-ojson"),
+    )
+    for _ in range(2):
+        done = fleet.run(*apply)
+        assert (done.returncode, states(done)) == (9, ["outage", "pending"]), done.stderr
+        assert "--approve result@" in done.stderr.splitlines()[-2]
+    assert states(fleet.run(*status)) == ["outage", "pending"]
+    tolerant = fleet.run(*apply, "--max-failures=1")
+    assert (tolerant.returncode, states(tolerant)) == (9, ["outage", "done"])
+
+    repair(site.model, "checkout")
+    assert states(fleet.run(*status)) == ["done", "done"]
+    assert fleet.run(*apply).returncode == 0
 
 
 @pytest.mark.slow

@@ -59,5 +59,14 @@ def test_an_interrupted_run_without_an_api_server_halts_the_wave_until_it_ends_w
     assert _taken(queue) == ["new"]
 
 
+def test_an_outage_is_examined_first_and_counts_as_a_failure_until_it_is_known_to_be_over():
+    states = {"new": ClusterState(state="pending"), "down": ClusterState(state="outage", campaign="c", changed=True)}
+    for after, following in (("done", ["new"]), ("outage", []), ("unreachable", [])):
+        queue = WaveQueue(states, states, 0)
+        assert _taken(queue) == ["down"]
+        queue.finish("down", ClusterState(state=after, changed=after == "outage"))
+        assert _taken(queue) == following
+
+
 def test_runs_of_a_campaign_are_left_alone_without_its_name():
     assert _taken(_queue(None, 9)) == ["dark", "new"]

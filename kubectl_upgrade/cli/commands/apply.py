@@ -5,8 +5,8 @@ ends up in `perform`. Most imports are inside functions, so that `--help` answer
 """
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import nullcontext
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -182,13 +182,11 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
         if isinstance(plan, RepairPlan):
             outcome.summary += run_repair(world, plan, connection, flags, command)
             return
-        history = _run(world, plan, flags, backups, command)
+        _run(world, plan, flags, backups, command, outcome.add_run)
     except UpgradeError as error:
         if file != STDIN and error.resumable:
             error.apply_again = str(command.after(error))
         raise
-    print_summary(plan, history, verbose=flags.verbose)
-    outcome.add_run(plan, history)
 
 
 def _apply_directory(  # noqa: PLR0917 - the command's arguments
@@ -206,7 +204,6 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
             backup_to=flags.backup_to / world.context if flags.backup_to else None,
         )
         history = _run(world, plan, cluster_flags, cluster_flags.backup_directory(), cluster_flags.command(SOME_PLAN))
-        print_summary(plan, history, verbose=flags.verbose)
         return history.with_downtime(health_verdict(history.health))
 
     options = WaveOptions(
@@ -223,14 +220,30 @@ def _apply_directory(  # noqa: PLR0917 - the command's arguments
     apply_wave(directory, connection, options, apply_one, flags.check)
 
 
-def _run(
-    world: World, plan: Plan, flags: ApplyFlags, backups: BackupDirectory | None, command: ApplyCommand
+def _run(  # noqa: PLR0917 - the command's arguments
+    world: World,
+    plan: Plan,
+    flags: ApplyFlags,
+    backups: BackupDirectory | None,
+    command: ApplyCommand,
+    finished: Callable[[Plan, History], None] = lambda *_: None,
 ) -> History:
-    """Run one plan, with progress output and signal handling."""
+    """Run one plan, with progress output and signal handling. A run that reaches its end prints its summary and calls
+    `finished`, also if it then raises OutageError.
+    """
     from kubectl_upgrade.cli.terminal.progress import show_progress
+    from kubectl_upgrade.engine.outage import require_no_outage
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 
-    with show_progress(world.clock, plan, flags.progress, verbose=flags.verbose, context=world.context) as watch:
+    async def work(apply_options: ApplyOptions, after_progress: ExitStack) -> History:
+        history = await perform(world, plan, apply_options, confirm=flags.confirm, take_over=flags.take_over)
+        after_progress.callback(finished, plan, history)
+        after_progress.callback(print_summary, plan, history, verbose=flags.verbose)
+        await require_no_outage(world, history, flags.campaign)
+        return history
+
+    progress = show_progress(world.clock, plan, flags.progress, verbose=flags.verbose, context=world.context)
+    with ExitStack() as after_progress, progress as watch:
         apply_options = ApplyOptions(
             who=who(),
             tool=full_version(),
@@ -242,9 +255,8 @@ def _run(
             campaign=flags.campaign,
             command=command,
         )
-        work = perform(world, plan, apply_options, confirm=flags.confirm, take_over=flags.take_over)
         with advising_on_new_plan(plan):
-            return wait_for(world, work, apply_options.stop)
+            return wait_for(world, work(apply_options, after_progress), apply_options.stop)
 
 
 async def perform(

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.errors import (
     AccessError,
     AlreadyDoneError,
     LockedError,
+    OutageError,
     PlanError,
     PreflightError,
     StoppedError,
@@ -76,6 +77,8 @@ def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
     if isinstance(error, LockedError):
         return ClusterState(state="locked", message=error.message)
     cluster = ClusterState(state="failed", message=error.message, approval=error.approval, health=error.downtime)
+    if isinstance(error, OutageError):
+        return replace(cluster, state="outage", changed=True)
     with suppress(UpgradeError):
         cluster = asyncio.run(_with_journal(cluster, world, plan))
     if isinstance(error, WindowClosedError):

@@ -27,7 +27,15 @@ from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
 from kubectl_upgrade.engine.campaigns.campaign import Campaign
 from kubectl_upgrade.model.apply_command import ApplyCommand
-from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, TerminatedError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import (
+    OutageError,
+    PlanError,
+    StepError,
+    StoppedError,
+    TerminatedError,
+    UpgradeError,
+    UsageError,
+)
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply, needs_prepare
@@ -106,6 +114,8 @@ def prepare_wave(directory: Path, connection: Connection, options: WaveOptions, 
         wave = read_wave(directory)
         with directory_lock(directory):
             states = _checked_states(wave, connection, None)
+            # only `apply` fails for an outage; the plan itself is done
+            states |= {name: replace(one, state="done") for name, one in states.items() if one.state == "outage"}
             queue = WaveQueue(states, {context for context, cluster in states.items() if needs_prepare(cluster)}, None)
             runner = Runner(wave, queue, partial(run_cluster, connection, work, "ready"), options.parallel)
             _run(wave, queue, runner, options, last_event)
@@ -193,7 +203,7 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
 
 
 def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str, ClusterState]) -> str:
-    """The command that continues. It retries the failures of a campaign only if no cluster is paused."""
+    """The command that continues. It retries failures only if no cluster is paused, and never accepts an outage."""
     paused = [cluster.approval for cluster in states.values() if cluster.state == "paused" and cluster.approval]
     failed = [cluster.approval for cluster in states.values() if cluster.state == "failed" and cluster.approval]
     command = replace(typed, approve=tuple(dict.fromkeys((*typed.approve, *(paused or failed)))))
@@ -212,11 +222,14 @@ def _next_pause_after(states: Mapping[str, ClusterState]) -> str | None:
 
 
 def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> UpgradeError | None:
-    """None if every cluster is done; exit code 8 if the others only wait; else 5."""
+    """None if every cluster is done; exit code 8 if the others only wait; 9 if some have an outage instead; else 5."""
     left = {context: cluster for context, cluster in queue.states.items() if cluster.state not in _FINISHED}
     if not left:
         return None
     message = f"{len(left)} of {several(len(queue.states), 'cluster')} did not finish: {_by_state(left)}"
+    outages = [context for context, cluster in left.items() if cluster.state == "outage"]
+    if outages:
+        message = f"applications are down in {some_of(outages)}; {totals(one.state for one in queue.states.values())}"
     if options.campaign is not None and signal.SIGTERM in signals:
         return TerminatedError(f"terminated; {message}", fix="run the same command again to continue")
     if queue.halted and queue.queued:
@@ -225,17 +238,24 @@ def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> Upgr
     is_at_pause = all(cluster.state == "stopped" and cluster.next_pause_after is not None for cluster in left.values())
     if is_at_pause and _next_pause_after(queue.states) is None:
         again += "; the plans have different hops, so apply them one at a time, or leave out --pause-after"
+    if outages and all(cluster.state in {*_WAITING, "outage"} for cluster in left.values()):
+        return OutageError(message, fix=f"repair the workloads in the table, then {again}")
     if all(cluster.state in _WAITING for cluster in left.values()) and (signals or not queue.queued):
         return StoppedError(message, fix=f"to continue, {again}")
     return StepError(message, fix=f"fix the causes in the table, then {again}")
 
 
 def _approvals(states: Mapping[str, ClusterState]) -> str:
-    """Separate flags for pauses and for failures, so that approving the canaries does not also retry what failed."""
+    """Separate flags for each kind of stop, so that approving the canaries does not also retry what failed."""
     lines = ""
-    for state, verb in (("paused", "continue"), ("failed", "retry")):
+    kinds = (
+        ("paused", "continue", "paused cluster"),
+        ("failed", "retry", "failed cluster"),
+        ("outage", "accept", "outage"),
+    )
+    for state, verb, noun in kinds:
         if values := [cluster.approval for cluster in states.values() if cluster.state == state and cluster.approval]:
-            lines += f"\n      to {verb} {several(len(values), f'{state} cluster')}, add: --approve {','.join(values)}"
+            lines += f"\n      to {verb} {several(len(values), noun)}, add: --approve {','.join(values)}"
     return lines
 
 

@@ -1,11 +1,12 @@
 """Reads a plan's state in a campaign from the cluster alone, and decides whether `apply` has anything to do."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from http import HTTPStatus
 from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
+from kubectl_upgrade.engine.outage import recheck_outage, recorded_outage, with_recoveries
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.remote.fences import run_records
 from kubectl_upgrade.engine.run_state import lock
@@ -50,6 +51,7 @@ type State = Literal[
     "blocked",
     "ready",
     "done",
+    "outage",
     "aborted",
     "locked",
     "unreachable",
@@ -70,11 +72,11 @@ class ClusterState:
     """`hop/stage` of a stop, or `hop/stage/target` while it runs"""
     message: str = ""
     approval: str = ""
-    """the value of --approve that continues a paused or failed run"""
+    """the value of --approve that continues a paused or failed run, or accepts an outage"""
     next_pause_after: str | None = None
     """set if the run has reached --pause-after; see StoppedError"""
     changed: bool = False
-    """a failed run has changed a node, or a running one retries such a failure or has no API server"""
+    """the run has changed a node, and has failed, left an outage, retries a failure or has no API server"""
     repeatable: bool = False
     """the plan changes no version, so another campaign can run it again"""
     opens: datetime | None = None
@@ -107,7 +109,12 @@ async def read_campaign_state(world: World, plan: Plan, name: str = "") -> Clust
         )
     if result is not None and (name or held is None):
         await _confirm_versions(world, plan, result)
-        return ClusterState(state=result.result, campaign=result.campaign, run=result.run, health=result.health)
+        finished = ClusterState(state=result.result, campaign=result.campaign, run=result.run, health=result.health)
+        # the campaign's own `apply` looks for recoveries itself, because it also records them
+        if not (result := result if name else await with_recoveries(world, result)).has_outage:
+            return finished
+        outage = recorded_outage(result)
+        return replace(finished, state="outage", changed=True, message=outage.message, approval=outage.approval)
     if held is not None:
         message = f"{lock.ABORTING}: {held}" if held.ending == "aborted" else str(held)
         return ClusterState(state="locked", run=held.run, at=held.step, message=message)
@@ -132,7 +139,7 @@ async def find_campaign_run(world: World, plan: Plan, campaign: Campaign) -> Cam
         held.campaign.resumed(campaign)
         return CampaignRun(held.run, redundant=result is not None and result.run != held.run)
     if result is not None:
-        raise await error_for_finished_run(world, plan, result)
+        raise await error_for_finished_run(world, plan, result, campaign)
     if held is not None:
         raise lock.locked_error(held)
     _require_open(world, _window_at(plan, ""))
@@ -144,8 +151,8 @@ async def result_of(world: World, plan: Plan, campaign: Campaign) -> Result | No
     return await retry_api(world.clock, lambda: read_result(world.cluster, campaign.name, digest(plan)))
 
 
-async def error_for_finished_run(world: World, plan: Plan, result: Result) -> UpgradeError:
-    """The outcome of applying a plan whose run in this campaign has ended."""
+async def error_for_finished_run(world: World, plan: Plan, result: Result, campaign: Campaign) -> UpgradeError:
+    """The outcome of applying a plan whose run in this campaign has ended. Records the end of its outage."""
     run = f"run {result.run[:8]}, ended {result.at}"
     if result.result == "aborted":
         return PlanError(
@@ -153,7 +160,8 @@ async def error_for_finished_run(world: World, plan: Plan, result: Result) -> Up
             fix="to try again, make a new plan and apply it under a new campaign name",
         )
     await _confirm_versions(world, plan, result)
-    return AlreadyDoneError(f"this plan is already done in campaign {result.campaign} ({run}); nothing was changed")
+    message = f"this plan is already done in campaign {result.campaign} ({run}); nothing was changed"
+    return await recheck_outage(world, result, campaign) or AlreadyDoneError(message)
 
 
 def _belongs_to(held: lock.Holder, plan: Plan, name: str) -> bool:

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubectl_upgrade.engine.campaigns.campaign_results import Result, write_result
+from kubectl_upgrade.engine.campaigns.campaign_results import MAX_LISTED, Result, write_result
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import CampaignState, approval_for
 from kubectl_upgrade.engine.run_state.last_apply import state_of_stop
@@ -61,6 +61,7 @@ async def record_result(run: Run) -> None:
     ending = run.history.ending or (held.ending if held is not None else "")
     if ending:
         verdict = Comparison.of(health.comparison).verdict if health and health.comparison else ""
+        down = [(problem.kind, problem.name) for problem in run.history.left_down if ending == "done"]
         result = Result(
             campaign=run.campaign.name,
             plan=digest(run.plan),
@@ -68,5 +69,7 @@ async def record_result(run: Run) -> None:
             run=run.fence.run,
             at=clock.now().isoformat(timespec="seconds"),
             health=run.history.with_downtime(verdict),
+            down=tuple(down[:MAX_LISTED]),
+            unlisted=len(down[MAX_LISTED:]),
         )
         await run.api(lambda: write_result(run.world.cluster if held is None else run.cluster, result))

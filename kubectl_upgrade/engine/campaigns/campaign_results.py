@@ -1,5 +1,6 @@
 """The Lease upgrade-cp-last, which keeps the results of campaigns after their runs have released the lock."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -13,6 +14,8 @@ from kubectl_upgrade.world import Cluster, Json
 _RESULTS = "upgrade-cp/results"
 # More than the last one: a campaign may have several plans, and a scheduler may repeat an old command after a new one.
 _KEPT = 50
+# all results share the 256 KiB that an object's annotations may have
+MAX_LISTED = 25
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +30,14 @@ class Result:
     at: str
     health: str = ""
     """the verdict of its comparison of the workloads"""
+    down: tuple[tuple[str, str], ...] = ()
+    """kind and name of the workloads that it has left down, until they recover or the result is approved"""
+    unlisted: int = 0
+    """how many more it has left down. Nobody can tell whether those have recovered"""
+
+    @property
+    def has_outage(self) -> bool:
+        return bool(self.down or self.unlisted)
 
 
 async def read_result(cluster: Cluster, campaign: str, plan: str) -> Result | None:
@@ -39,18 +50,28 @@ async def read_result(cluster: Cluster, campaign: str, plan: str) -> Result | No
 
 async def write_result(cluster: Cluster, result: Result) -> None:
     """Add the result unless it is there. Only the holder of the lock calls this."""
+    await _update(cluster, lambda results: results if result.run in {r.run for r in results} else [*results, result])
+
+
+async def replace_result(cluster: Cluster, old: Result, new: Result) -> None:
+    """Replace a result, unless somebody else has changed it meanwhile. That needs no lock."""
+    await _update(cluster, lambda results: [new if result == old else result for result in results])
+
+
+async def _update(cluster: Cluster, change: Callable[[list[Result]], list[Result]]) -> None:
     try:
-        await _add(cluster, result)
-    except ConflictError:
-        await _add(cluster, result)  # an earlier request, whose response was lost, has just taken effect
+        await _try_update(cluster, change)
+    except ConflictError:  # another client, or an earlier request whose response was lost, has just changed it
+        await _try_update(cluster, change)
 
 
-async def _add(cluster: Cluster, result: Result) -> None:
+async def _try_update(cluster: Cluster, change: Callable[[list[Result]], list[Result]]) -> None:
     lease = await _read(cluster)
     results = _parse(lease)
-    if any(recorded.run == result.run for recorded in results):
+    changed = change(results)
+    if changed == results:
         return
-    annotations = {_RESULTS: msgspec.json.encode([*results, result][-_KEPT:]).decode()}
+    annotations = {_RESULTS: msgspec.json.encode(changed[-_KEPT:]).decode()}
     if lease is None:
         metadata = {"name": RESULTS_NAME, "namespace": "kube-system", "annotations": annotations}
         body = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": {}}

@@ -84,8 +84,8 @@ async def clean_up(run: Run, without: frozenset[str] = frozenset()) -> None:
     await delete_test_pods(run.cluster, run.world.clock, run.note)
     if run.plan.availability:
         await _remove_lease(run, PROBE_NAME)
+    await record_result(run)  # first: without the baseline, another client could not repeat the comparison
     await _remove_lease(run, BASELINE_NAME)
-    await record_result(run)
     await run.api(lambda: lock.release(run.world.cluster, run.fence))
     await run.history.record(journal_event.RunEnds(run.fence.run))
     await run.history.journal.finish()

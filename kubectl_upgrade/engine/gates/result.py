@@ -12,6 +12,7 @@ from kubectl_upgrade.model.comparison import Comparison, Problem
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.comparison import compare
 from kubectl_upgrade.workloads.health import POD, Baseline
+from kubectl_upgrade.workloads.left_down import left_down
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 
 _PAUSE_SECONDS = 5
@@ -44,6 +45,7 @@ async def record_comparison(
     # the operator has accepted these, so they come last
     accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
     result = replace(result, worse=(*result.worse, *accepted), unread=(*result.unread, *stale))
+    result = replace(result, left_down=left_down(before, after, baseline))
     stored = [excuse.as_stored() for excuse in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())

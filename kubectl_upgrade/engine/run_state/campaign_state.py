@@ -25,6 +25,11 @@ def approval_for(stage: str, fence: Fence, failed: Iterable[str]) -> str:
     return f"{stage}@{hashlib.sha256(stop.encode()).hexdigest()[:8]}"
 
 
+def approval_for_result(run: str) -> str:
+    """The value of --approve that accepts the outage with which this run has finished."""
+    return f"result@{hashlib.sha256(run.encode()).hexdigest()[:8]}"
+
+
 @dataclass(frozen=True, slots=True)
 class Campaign:
     """The values of --campaign and --approve."""

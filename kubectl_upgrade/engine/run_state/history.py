@@ -10,6 +10,7 @@ from kubectl_upgrade.engine.run_state.last_apply import LastApply, short_reason
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.comparison import Comparison, Problem
 from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry
 from kubectl_upgrade.model.lost_data import Losses
@@ -260,6 +261,11 @@ class JournalState:
         seconds = self._in_steps.pop(subject, 0.0)
         if seconds and between:  # time in the gate is left out: it does not predict how long the next target takes
             self.slowest[stage] = max(self.slowest.get(stage, 0.0), seconds)
+
+    @property
+    def left_down(self) -> tuple[Problem, ...]:
+        """The applications that were down at the end of the run."""
+        return Comparison.of(self.health.comparison).left_down if self.health and self.health.comparison else ()
 
     def with_downtime(self, verdict: str = "") -> str:
         """The verdict about the workloads, followed by the sentences about those that were down or lost data."""

@@ -21,6 +21,8 @@ from tests.resilience.busy.one_run import harm_of, one_run
 _FAULTS = (
     "false-success",
     "false-claim",
+    "hidden-outage",
+    "false-outage",
     "inexact-result",
     "unnamed-harm",
     "unexplained-stop",
@@ -53,7 +55,7 @@ def _print_share(name, answers, goal=""):
 def report(outcomes):
     """Print the figures, and return whether they meet their goals."""
     harmless = [one for one in outcomes if one.truth.harmless]
-    finished = [one for one in outcomes if one.exit_code == judge.FINISHED]
+    finished = [one for one in outcomes if one.exit_code in judge.FINISHED]
     harmed = [one for one in outcomes if one.truth.damage]
     exact = [bool(one.comparison) and not any(judge.mistakes(one.truth, one.comparison)) for one in finished]
     _print_share("busy-exact-results", exact, "= 100")

@@ -17,6 +17,7 @@ from kubectl_upgrade.simulation.api_paths import (
 )
 from tests.resilience.busy import judge
 from tests.resilience.busy.judge import State, subject
+from tests.support.apps import timestamp
 
 # the kind that cannot be compared without each permission. The empty one stands for drivers and custom resources
 _HIDDEN_WITHOUT = {
@@ -74,6 +75,9 @@ class Observer:
 
     def worse(self):
         return judge.worse(self.beginnings, self._ends())
+
+    def down(self):
+        return judge.down(self.beginnings, self._ends())
 
     def noteworthy(self):
         return judge.noteworthy(self.beginnings, self._ends())
@@ -157,6 +161,8 @@ class Observer:
                 self._bare_pods.add(self._workload_of(pod))
             is_ready = bool(node and model.ready(node) and objects.is_ready(pod))
             state.ready += is_ready
+            state.pods += 1
+            state.new_pods += status["phase"] == "Pending" and metadata["creationTimestamp"] > timestamp(model, 600)
             if self._is_joining(pod):
                 state.wanted -= 1
             elif status["phase"] == "Pending" and node and model.ready(node):

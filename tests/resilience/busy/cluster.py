@@ -225,6 +225,7 @@ class BusyCluster:
             bystanders=tuple(self.bystanders),
             worse=worse,
             noteworthy=noteworthy,
+            down=self.observer.down(),
             hidden=self.observer.hidden(worse.certain | noteworthy),
             damaged_nodes=len(damaged),
             vanished_nodes=len(damaged - self.model.nodes.keys()),

@@ -5,7 +5,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from itertools import product
 
-FINISHED, FAILED, PAUSED = 0, 5, 8
+SUCCEEDED, FAILED, PAUSED, OUTAGE = 0, 5, 8, 9
+FINISHED = (SUCCEEDED, OUTAGE)
 # Kubernetes has no name for other kinds, such as a driver, so those are matched by their own name alone
 _KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "Node", "APIService")
 _LISTS = ("worse", "stillUnhealthy", "recovered", "starting", "oneOffFailures")
@@ -54,6 +55,9 @@ class State:
     is_broken: bool = False
     """it has a lasting fault that its number of Ready pods does not show"""
     is_per_node: bool = False
+    pods: int = 0
+    new_pods: int = 0
+    """how many of them are Pending, and so young that they may only be starting"""
 
     @property
     def lacking(self):
@@ -97,6 +101,8 @@ class Truth:
     """maxUnavailable plus maxFailures"""
     noteworthy: frozenset[Subject] = frozenset()
     """what has failed during the run. The result has to mention it, even if it has recovered"""
+    down: Worse = Worse()
+    """the applications that have lost their last Ready pod. The exit code has to show them"""
 
     @property
     def nothing_is_broken(self):
@@ -108,11 +114,19 @@ def subject(kind, name):
 
 
 def worse(beginnings, ends):
+    return _compare(beginnings, ends, _is_worse)
+
+
+def down(beginnings, ends):
+    return _compare(beginnings, ends, _is_down)
+
+
+def _compare(beginnings, ends, question):
     """Compare the cluster at the end with the cluster before the run. Neither is an instant, so each has several."""
     answers = {}
     for before, after in product(beginnings, ends):
         for one in set().union(*ends):
-            answers.setdefault(one, set()).add(_is_worse(before.get(one, State()), after.get(one, State())))
+            answers.setdefault(one, set()).add(question(before.get(one, State()), after.get(one, State())))
     certain = frozenset(one for one, found in answers.items() if found == {True})
     return Worse(certain, frozenset(one for one, found in answers.items() if found != {False}) - certain)
 
@@ -132,6 +146,16 @@ def noteworthy(beginnings, ends):
 
 def _new_restarts(before, after):
     return {uid: max(count - before.restarts.get(uid, 0), 0) for uid, count in after.restarts.items()}
+
+
+def _is_down(before, after):
+    """None if people could disagree about it."""
+    if not (before.pods and before.ready) or after.ready > after.between_crashes:
+        return False
+    if not after.wanted:  # nothing says whether a virtual machine should run
+        return None if after.pods else False
+    is_unclear = after.new_pods or after.between_crashes or before.ready == before.between_crashes or not after.pods
+    return None if is_unclear else True
 
 
 def _is_worse(before, after):
@@ -162,7 +186,7 @@ def _is_worse_after_failure(before, after):
 
 def faults(truth, exit_code, output, comparison):
     """What was wrong with a run, given its exit code, its summary or error, and `comparison` of its JSON report."""
-    if exit_code == FINISHED or (exit_code == PAUSED and truth.pauses):
+    if exit_code in FINISHED or (exit_code == PAUSED and truth.pauses):
         if any(one.must_stop for one in truth.damage):
             yield "false-success"
     elif truth.harmless:
@@ -170,7 +194,8 @@ def faults(truth, exit_code, output, comparison):
     elif exit_code != FAILED or not any(_mentions(output, name) for name in truth.causes):
         is_for_bystander = exit_code == FAILED and any(_mentions(output, name) for name in truth.bystanders)
         yield "needless-stop" if is_for_bystander else "unexplained-stop"
-    if exit_code == FINISHED:
+    if exit_code in FINISHED:
+        yield from _wrong_exit_code(truth, exit_code)
         if comparison is None or any(mistakes(truth, comparison)):
             yield "inexact-result"
         elif unnamed_damage(truth, output, comparison):
@@ -179,6 +204,13 @@ def faults(truth, exit_code, output, comparison):
             yield "false-claim"
     if truth.damaged_nodes > truth.limit + min(truth.vanished_nodes, 1):
         yield "spread"
+
+
+def _wrong_exit_code(truth, exit_code):
+    if exit_code == SUCCEEDED and truth.down.certain - truth.hidden:
+        yield "hidden-outage"
+    if exit_code == OUTAGE and not (truth.down.certain or truth.down.borderline):
+        yield "false-outage"
 
 
 def mistakes(truth, comparison):

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.cli.commands.report import Form, format_report
 from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.engine.outage import require_no_outage
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import UpgradeError
@@ -112,7 +113,12 @@ class Run:
             return await self.apply(plan)
         except UpgradeError as error:
             return error.exit_code, str(error)
-        return 0, "\n".join(result_lines(plan, history, rehearsal=True))
+        summary = "\n".join(result_lines(plan, history, rehearsal=True))
+        try:
+            await require_no_outage(self.operator.world(), history, None)
+        except UpgradeError as error:
+            return error.exit_code, f"{summary}\n{error}"
+        return 0, summary
 
     async def resume_after_pause(self, plan):
         busy, model = self.busy, self.busy.model
@@ -226,7 +232,7 @@ async def one_run(seed, setup):
         if code == judge.PAUSED and busy.pause_seconds:
             code, output = await run.resume_after_pause(plan)
     truth = busy.truth(pauses=pauses)
-    comparison = run.report().get("comparison") if code == judge.FINISHED else None
+    comparison = run.report().get("comparison") if code in judge.FINISHED else None
     faults = list(judge.faults(truth, code, output, comparison))
     if not add_harm and (busy.outages or any(map(was_evicted, busy.runners))):
         faults.append("lost-work")
