@@ -244,6 +244,7 @@ async def test_the_json_report_has_the_comparison():
     assert list(report["comparison"]) == [
         "compared",
         "worse",
+        "leftDown",
         "stillUnhealthy",
         "unread",
         "recovered",

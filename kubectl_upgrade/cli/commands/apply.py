@@ -232,7 +232,7 @@ def _run(  # noqa: PLR0917 - the command's arguments
     `finished`, also if it then raises OutageError.
     """
     from kubectl_upgrade.cli.terminal.progress import show_progress
-    from kubectl_upgrade.engine.outage import require_no_outage
+    from kubectl_upgrade.engine.campaigns.outage import require_no_outage
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 
     async def work(apply_options: ApplyOptions, after_progress: ExitStack) -> History:

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
-from kubectl_upgrade.engine.outage import recheck_outage, recorded_outage, with_recoveries
+from kubectl_upgrade.engine.campaigns.outage import recheck_outage, recorded_outage, with_recoveries
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.remote.fences import run_records
 from kubectl_upgrade.engine.run_state import lock
