@@ -229,6 +229,7 @@ WITHOUT_EFFECT = (
     "refresh-repository-key",  # the simulated package manager verifies no signatures
     "remove-leftovers",  # only helper.sh runs it
     "try-containerd",  # a trial, which always passes
+    "try-restart",  # only other actions run it, for a changed file; simulated components read no files
 )
 
 # The actions of `repair`, which this simulation cannot run. tests/repair has its own model of a broken cluster.

@@ -116,7 +116,7 @@ class InstallContainerd(ContainerdStep):
     def effects(self, site: Site) -> Effects:
         yield file("/var/backups/upgrade-cp-containerd.tar*", "the old files")
         if site.is_control_plane:
-            yield from before_stop(site.configuration)
+            yield from before_stop(site.configuration, restarts_components=False)
         yield file("/etc/systemd/system/*upgrade-cp-containerd.service", "temporary")
         yield command("systemctl daemon-reload")
         yield command("systemctl {stop,start} {kubelet,upgrade-cp-containerd.service}")

@@ -6,9 +6,8 @@ from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Pinned, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary
-from kubectl_upgrade.steps.effects import Effects, Site, file, kubeadm, only, packages
-from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
-from kubectl_upgrade.steps.effects.restart import kubelet_binary, one_restart
+from kubectl_upgrade.steps.effects import Effects, Site, file, kubeadm, packages
+from kubectl_upgrade.steps.effects.restart import CONFIRMATION, kubelet_binary, one_restart
 from kubectl_upgrade.steps.kubeadm import ignored_errors_argument, older_manifest
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
@@ -66,7 +65,7 @@ class PrepareControlPlane(Step):
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, note=f"kubelet-config only, {kubeadm.ON_A_COPY}")
         yield from (*kubeadm.SOCKET_MIGRATION, *kubeadm.RENEWAL)
-        yield from only("if the manifests have changed since the trial", *TRIAL_EFFECTS)
+        yield from CONFIRMATION
         yield from packages.late_download(site.packages)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
@@ -191,6 +190,5 @@ class RestoreControlPlane(RestoreStaticPods):
 
 def _replace_static_pods(step: OneRestart, site: Site) -> Effects:
     yield from kubeadm.RENEWAL
-    yield from only("if the manifests have changed since the trial", *TRIAL_EFFECTS)
     yield from one_restart(site.configuration, hold=step.hold_connections)
     yield kubeadm.MANIFESTS

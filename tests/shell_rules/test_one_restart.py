@@ -19,7 +19,7 @@ kubelet_binary() { echo kubelet; }
 find_pod_logs() { echo /logs; }
 unidentified_component() { [ "$pod_logs" = /logs ] || echo wrong-logs; }
 await_components() { record await_components "$1"; sleep; why=$symptom; unready=$((unready - 1)); [ $unready -lt 0 ]; }
-find_member() { :; }
+find_member() { member=; }
 has_sandbox_image() { why=no-image fix=import-it; [ ! -e /no-image ]; }
 await_member() { status=$stored; }
 etcdctl() { echo "$stored"; }
@@ -83,6 +83,19 @@ def test_other_components_restart_without_etcd(shell, component, calls):
     stage(shell, component)
     done = shell.run(REPLACE)
     assert done.calls[1 : done.calls.index("exchange_files")] == calls
+
+
+def test_nothing_stops_unless_the_configuration_is_confirmed(shell):
+    stage(shell, "etcd", "etcd:3.6.9-0")
+    done = shell.run(f'confirm_tried_configuration() {{ record confirm "$@"; exit 79; }}; {REPLACE}')
+    assert (done.code, done.calls) == (79, ["confirm etcd kube-apiserver", REMOVE])
+
+
+def test_the_files_of_a_restart_are_accepted_only_if_it_succeeds(shell):
+    stage(shell, "kube-apiserver")
+    shell.stub("accept_written_files")
+    assert "accept_written_files" in after(shell.run(REPLACE), "close_exchange")
+    assert "accept_written_files" not in shell.run(f"unready=1; {REPLACE}").calls
 
 
 def test_components_that_do_not_become_ready_are_reverted(shell):

@@ -3,7 +3,7 @@
 # slower when the kubelet has no API server. Nothing changes if this node cannot use the endpoint.
 
 . "${0%/*}/../lib/action.sh"
-include kubelet-server before-stop endpoint etcd-quorum kubelet-health kubeconfig
+include kubelet-server before-stop endpoint etcd-quorum kubelet-health kubeconfig component-processes confirm-configuration
 
 check_argument HOST "$1" '[A-Za-z0-9][A-Za-z0-9.:-]{0,252}'
 check_argument PORT "$2" '[1-9][0-9]{0,4}'
@@ -17,7 +17,11 @@ case $1 in *:*) endpoint="https://[$1]:$2" ;; *) endpoint=https://$1:$2 ;; esac
 
 server=$(server_of "$conf") || skip "$conf has no server of the form https://HOST:PORT"
 with_server "$conf" "$endpoint" >/dev/null || skip "the server in $conf cannot be changed without changing another value"
-kubelet_keeps_static_pods || quorum_holds || fail_for_quorum "restart the kubelet, which recreates the static pods"
+if ! kubelet_keeps_static_pods; then
+    # shellcheck disable=SC2046 # a list of words
+    confirm_configuration $(local_components)
+    quorum_holds || fail_for_quorum "restart the kubelet, which recreates the static pods"
+fi
 if [ ! -e "$server_record" ]; then
     [ "$server" != "$endpoint" ] || skip "the kubelet already uses $endpoint"
     is_local_address "$1"

@@ -3,7 +3,7 @@
 # started again afterwards, and prints `kernel OLD NEW` and `seconds N`, which is how long the kubelet was down.
 
 . "${0%/*}/../lib/action.sh"
-include before-stop etcd-quorum etcd-services kernels reboot-needed sandbox-image
+include before-stop etcd-quorum etcd-services kernels reboot-needed sandbox-image component-processes confirm-configuration
 
 # Print the seconds since the kubelet started, or since now when it does not run yet.
 kubelet_seconds() {
@@ -28,6 +28,8 @@ if [ "$1" = needed ] && [ -z "$reasons" ]; then
     exit 0
 fi
 require_sandbox_image configured_sandbox_image
+# shellcheck disable=SC2046 # a list of words
+confirm_configuration $(local_components)
 # Services are checked again, because moving a virtual IP takes seconds.
 { service_quorum_holds && before_etcd_stops && service_quorum_holds; } || fail_for_quorum "reboot this node"
 info "rebooting${reasons:+: $(printf '%s' "$reasons" | tr '\n' ';')}"

@@ -5,6 +5,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move other-containers sandbox-image
+include component-processes confirm-configuration
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'
@@ -21,6 +22,8 @@ restart() {
         transfer_leadership
     else
         require_sandbox_image
+        # shellcheck disable=SC2046 # a list of words
+        confirm_configuration $(local_components)
         before_etcd_stops || fail_for_quorum "restart the kubelet, which recreates the static pods"
     fi
     info "restarting the kubelet"

@@ -5,7 +5,7 @@
 # Later edits of the kubelet's settings are kept. With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart new-kubelet backup-files runtime-annotation restored-kubelet
+include one-restart new-kubelet backup-files runtime-annotation restored-kubelet require-space
 
 check_argument VERSION "$2" "v$version_pattern"
 check_argument FAMILY "$3" '[a-z]+'
@@ -15,6 +15,7 @@ for option; do
     case $option in hold-connections) hold=yes ;; *) pin=$option ;; esac
 done
 
+record_direction back
 recover_exchange
 extract_control_plane "$backup" "$pin" 'var/lib/kubelet/*.yaml' 'var/lib/kubelet/*.env'
 keep_kubelet_edits "$extracted"

@@ -6,7 +6,7 @@
 # With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart backup-files runtime-annotation
+include one-restart backup-files runtime-annotation require-space
 
 check_argument VERSION "$2" "v$version_pattern"
 backup=$1 version=$2 pin=
@@ -19,6 +19,7 @@ for further; do
     esac
 done
 
+record_direction back
 recover_exchange
 extract_control_plane "$backup" "$pin"
 replace_files "$extracted"

@@ -17,6 +17,7 @@
 #   add-ons=stay                  kubeadm will not rewrite the add-ons
 #   read-elsewhere=PROOF          hashes of what another node's trial has read. If they match here, the objects are not read again
 #   keep-snapshot                 keep the snapshot of etcd for the action forecast-drains
+#   repeated                      a file has changed since the trial: take a new snapshot, and leave out kubeadm's ConfigMaps
 #
 # The libraries read the variables that the arguments set. They provide `trial_dir`, the trial's scratch directory, `manifests`, the
 # directory of the live manifests, and `components`. $UPGRADE_CP_KEEP is a directory that lasts for the whole run.
@@ -24,6 +25,7 @@
 . "${0%/*}/../lib/action.sh"
 include etcd-member await-etcd node-copy trial-stages trial-components trial-errors trial-objects trial-losses backup-files
 include trial-settings etcd-external trial-data trial-config-maps trial-equal-data trial-snapshot trial-webhooks trial-control
+include confirm-configuration
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
@@ -33,10 +35,15 @@ may_lose=
 add_ons_stay=
 proof=
 keep_snapshot=
+repeated=
+# The arguments with which this trial can be repeated.
+essential=
 for argument; do
+    case $argument in keep-snapshot | read-elsewhere=* | repeated) ;; *) essential="$essential $argument" ;; esac
     case $argument in
         "$version") ;;
         keep-snapshot) keep_snapshot=yes ;;
+        repeated) repeated=yes ;;
         add-ons=stay) add_ons_stay=yes ;;
         *=sha256:*)
             check_argument MANIFEST "$argument" "$reviewed_pattern"
@@ -64,7 +71,7 @@ is_rollback() {
 }
 
 # Which ConfigMaps will kubeadm rewrite? The value is `all` or `add-ons`, or empty if it rewrites none.
-if is_rollback || [ -n "$emulated" ] || [ -n "$add_ons_stay" ]; then
+if is_rollback || [ -n "$emulated" ] || [ -n "$add_ons_stay" ] || [ -n "$repeated" ]; then
     maps_to_rewrite=
 elif [ -n "$reviewed" ]; then
     maps_to_rewrite=add-ons
@@ -75,8 +82,8 @@ fi
 # It is first written to $saved_report.new. That file exists only if the rewrite has succeeded, or was left to another node.
 saved_report=$UPGRADE_CP_KEEP/config-maps-$version
 
-# A rollback may come hours after the run's backup, so it takes a new snapshot of etcd instead of using that one.
-if is_rollback; then new_snapshot=yes; else new_snapshot=; fi
+# A rollback or a repetition may come hours after the run's backup, so it takes a new snapshot of etcd instead of using that one.
+if is_rollback || [ -n "$repeated" ]; then new_snapshot=yes; else new_snapshot=; fi
 # Advice for the libraries' error messages: how to retry, and how to continue without a trial.
 # action.sh sets `abort_first` to "run 'kubectl upgrade-cp abort' and ", or to nothing in `prepare`, which has no run to abort.
 if in_prepare; then retry_with='run prepare again'; fi
@@ -87,8 +94,14 @@ not_tried() {
     if is_rollback; then
         fail "$version cannot be tried on today's data: $1" "correct that, then apply again; or $without_trial"
     fi
+    rm -f "$passed_trial"
     report_not_tried "$1"
     exit 0
+}
+
+# Before each restart, confirm_tried_configuration compares the files with this record. The next run makes its own.
+record_pass() {
+    in_prepare || { echo "$essential" && cat "$trial_dir/files"; } | save_state "${passed_trial##*/}"
 }
 
 # Stage 1. Note which live components are healthy, then run the other stages. trial-control.sh needs that list if a new component
@@ -116,7 +129,8 @@ prepare_copy() {
     # A rollback's trial is never skipped: objects may have been written since the last one.
     if ! is_rollback && has_report_if_needed && tried_before "$settings"; then
         [ -z "$maps_to_rewrite" ] || cat "$saved_report"
-        exit 0
+        record_pass
+        exit
     fi
     echo "$settings" >"$trial_dir/settings"
     copy_and_isolate "$@"
@@ -181,6 +195,7 @@ run_components() {
     if [ -n "$maps_to_rewrite" ]; then
         mv "$saved_report.new" "$saved_report" 2>/dev/null || rm -f "$saved_report"
     fi
+    record_pass || exit 1
     {
         cat "$trial_dir/settings" "$trial_dir/hash" 2>/dev/null
         echo "seconds $seconds"

@@ -2,12 +2,14 @@
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other
-from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
+from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE, TRIAL_EFFECTS
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS
 
 RESTART_KUBELET = command("systemctl restart kubelet")
 # node/lib/restart/other-containers.sh
 STOP_OTHER_CONTAINERS = other("stops the containers of other static pods and sidecars that the kubelet will recreate")
+# node/lib/restart/confirm-configuration.sh
+CONFIRMATION = tuple(only("if a manifest or a configuration file has changed", *TRIAL_EFFECTS))
 # node/lib/restart/virtual-ip-move.sh
 VIRTUAL_IP = tuple(
     only(
@@ -37,9 +39,11 @@ def kubelet_binary(family: str) -> Effect:
     return file("*/kubelet{,-*}", "where it is installed") if family == "binary" else file("/usr/bin/kubelet")
 
 
-def before_stop(configuration: ClusterConfiguration) -> Effects:
+def before_stop(configuration: ClusterConfiguration, *, restarts_components: bool = True) -> Effects:
     """node/lib/restart/before-stop.sh, on a control plane."""
     yield from SANDBOX_IMAGE
+    if restarts_components:
+        yield from CONFIRMATION
     if configuration.etcd == "stacked":
         yield command("etcdctl move-leader *", "if it leads")
     yield from VIRTUAL_IP

@@ -6,6 +6,7 @@ SCOPE = {
     "test_atomic_writes.py": ["lib/files.sh"],
     "test_exchange.py": ["lib/exchange.sh", "lib/exchange-undo.sh"],
     "test_one_restart.py": ["lib/one-restart.sh"],
+    "test_confirm_configuration.py": ["lib/confirm-configuration.sh"],
     "test_kubelet_revert.py": ["lib/kubelet-revert.sh"],
     "test_containerd_guard.py": ["lib/containerd-guard.sh"],
     "test_backup_files.py": ["lib/backup-files.sh"],

@@ -45,6 +45,11 @@ in_repair() {
     case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac
 }
 
+# Does it belong to a repair or a rollback? record_direction notes the latter.
+in_recovery() {
+    in_repair || [ -e "$UPGRADE_CP_KEEP/rollback" ]
+}
+
 # Does it belong to `prepare`? That has a run ID of zeros (model/names.py).
 in_prepare() {
     case $UPGRADE_CP_KEEP in */keep-00000000000000000000000000000000) ;; *) return 1 ;; esac

@@ -1,6 +1,6 @@
 # Back up the certificates, keys and configuration files that the static pod manifests name, wherever they are on the node.
 
-include common static-pod
+include common configuration-files static-pod
 
 # archive_named_files ARCHIVE: append those that the archive lacks, and report those that cannot be saved.
 archive_named_files() {
@@ -17,24 +17,9 @@ archive_named_files() {
                 _report_missing "$component" "$flag" "$named" "$path"
             fi
         done <<END
-$(printf '%s\n' "$pod" | _file_flags)
+$(printf '%s\n' "$pod" | paths_in_pod | grep -E '^--[^ ]*(file|config|certificate|authority|key) ')
 END
     done
-}
-
-# Read the output of static_pod, and print `FLAG PATH` for each file that the component reads.
-_file_flags() {
-    awk '
-        !sub(/^word /, "") { next }
-        /^-/ { flag = $0; sub(/=.*/, "", flag); if (!sub(/^[^=]*=/, "")) next }
-        flag !~ /(file|config|certificate|authority|key)$/ || flag ~ /(log[-_]file|runtime[-_]config)$/ { next }
-        {
-            # CERTIFICATE,KEY:DOMAINS
-            if (flag == "--tls-sni-cert-key") { sub(/:.*/, ""); gsub(/,/, "\n") }
-            count = split($0, paths, "\n")
-            for (i = 1; i <= count; i++) if (paths[i] != "" && !seen[paths[i]]++) print flag, paths[i]
-        }
-    '
 }
 
 # _archive_file PATH: a symbolic link is saved with its target. The target's directory is saved without its other files, because its

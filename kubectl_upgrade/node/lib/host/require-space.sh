@@ -5,18 +5,13 @@ include free-space unused-images uploads write-sizes
 
 _warned_of_pressure=''
 
-# record_direction [back]: the first download of a hop records whether it is a rollback, for the actions that follow.
+# record_direction [back]: record whether this hop is a rollback, for in_recovery in this action and in those that follow.
 record_direction() {
     if [ "${1-}" = back ]; then
         save_state rollback </dev/null
     else
         rm -f "$UPGRADE_CP_KEEP/rollback"
     fi
-}
-
-# Is this a rollback or a repair?
-_is_recovery() {
-    in_repair || [ -e "$UPGRADE_CP_KEEP/rollback" ]
 }
 
 # require_free_space DIRECTORY BYTES PURPOSE
@@ -50,7 +45,7 @@ has_free_space() {
     fi
     if [ $((free + unused - kib)) -ge "$threshold" ]; then
         outcome="the node may report DiskPressure, and the kubelet may delete its $((unused >> 10)) MiB of unused images"
-    elif ! _is_recovery; then
+    elif ! in_recovery; then
         why="$why: $outcome; with a reserve, $(((threshold + kib + $(advised_reserve_kib) - free + 1023) >> 10)) MiB more are needed"
         return 1
     fi

@@ -2,7 +2,7 @@
 
 include manifest-hashes before-stop apiserver-grace require-version stale-pods nudge-kubelet render-manifests kept-settings sandbox-image
 include kept-manifests kubeadm-health-check kubeadm-copies etcd-quorum exchange-undo virtual-ip-move kubeadm-flags restored-pods
-include kubelet-backup
+include kubelet-backup component-processes confirm-configuration
 
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
@@ -52,6 +52,7 @@ kubeadm_upgrade() {
         record_manifest_hashes >/dev/null ||
             info "cannot write $UPGRADE_CP_KEEP/manifests: this run will not notice further changes to this node's manifests"
         resume_virtual_ip
+        accept_written_files
         restart_stale_pods
         restore_kept_objects
         if [ "${2-}" != phase ]; then
@@ -71,7 +72,10 @@ kubeadm_upgrade() {
 
 # _before_restart RESTARTS
 _before_restart() {
-    [ "$1" = none ] || require_sandbox_image
+    [ "$1" != none ] || return 0
+    require_sandbox_image
+    # shellcheck disable=SC2046 # a list of words
+    confirm_tried_configuration $(local_components)
     case $1 in
         etcd) before_etcd_stops || fail_for_quorum "run kubeadm, which restarts etcd" ;;
         apiserver) move_virtual_ip ;;

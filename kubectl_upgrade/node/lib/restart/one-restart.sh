@@ -15,7 +15,7 @@
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
 include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers sandbox-image
-include kubelet-args kubelet-backup
+include kubelet-args kubelet-backup confirm-configuration
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -57,6 +57,7 @@ replace_staged_files() {
     # Restart if any file changes, or if the kubelet of VERSION is on the disk but another one is still running.
     if [ -s "$exchange/files" ] || { [ -n "${1-}" ] && running=$(running_kubelet) && [ "$running" != "Kubernetes $1" ]; }; then
         _restart_with_new_files
+        accept_written_files
     else
         remove_exchange "$exchange"
         info "every file of this node is up to date"
@@ -81,6 +82,7 @@ _restart_with_new_files() {
     [ -z "$unidentified" ] || _abandon "$unidentified is listening on this node, but not in the container of its static pod" \
         "stop that process, or remove metadata.uid from $manifests/$unidentified.yaml, then apply again"
     has_sandbox_image || _abandon "$why" "$fix"
+    _confirm_configuration
     _protect_etcd_data
     if exchanged_paths | grep -Fxq -e "$(readlink -m "$kubeadm_kubelet_config")"; then
         back_up_kubelet_config || _abandon "cannot write $kubelet_config_backup" "$fix_disk_space"
@@ -129,6 +131,16 @@ _restart_with_new_files() {
 _abandon() {
     remove_exchange "$exchange"
     fail "$1; nothing was changed" "$2"
+}
+
+# The exit code is passed on, because it may say that the node has ended a trial.
+_confirm_configuration() {
+    local code
+    # shellcheck disable=SC2086 # a list of words
+    (confirm_tried_configuration $restarting) && return
+    code=$?
+    remove_exchange "$exchange"
+    exit "$code"
 }
 
 # Print the components whose manifests change. All of them restart if certificates change, which they read only at startup, or if

@@ -30,6 +30,13 @@ require_capacity() {
     require_disk_and_memory "$((disk + outside))" "$(_trial_mib)" "$reserved_mib"
 }
 
+# The same for components that start on an empty etcd. It also sets `disk` to the MiB of the private disk.
+require_capacity_without_data() {
+    in_use_mib=0 disk=$margin_mib
+    _reserve_memory
+    require_disk_and_memory "$disk" "$(_trial_mib)" "$reserved_mib"
+}
+
 # Print the memory that a trial is expected to need. bench/trial_memory.py compares this with measurements.
 # etcd's file keeps its peak size until it is defragmented, but its free pages are never loaded.
 _trial_mib() {

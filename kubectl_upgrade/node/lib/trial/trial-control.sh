@@ -3,36 +3,29 @@
 # `trial_dir` is the trial's directory (trial-stages.sh). The action defines:
 #   not_tried WHY  end the action without a trial
 
-include common component-health component-processes etcd-external exchange-undo image-files pod-root static-pod
+include common component-health component-processes confirm-configuration etcd-external image-files pod-root static-pod
 include trial-components trial-data trial-sockets trial-webhooks
 
 _in_control=''
 
-# Call this on the node. It exports UPGRADE_CP_PROVEN: the components whose live process proves that their manifest and files work,
-# as do those that they depend on. The others get no control.
+# Call this on the node. It exports UPGRADE_CP_CHANGED, the output of changed_since_start, and UPGRADE_CP_PROVEN: the components whose
+# live process proves that their manifest and files work, as do those that they depend on. The others get no control.
 find_proven_components() {
     local component
-    export UPGRADE_CP_PROVEN=''
+    # shellcheck disable=SC2046 # a list of words
+    UPGRADE_CP_CHANGED=$(changed_since_start $(local_components))
+    export UPGRADE_CP_CHANGED UPGRADE_CP_PROVEN=''
     for component in $(local_components); do
-        if ! is_ready "$component" || ! _has_files_of_its_start "$component"; then
+        if [ -z "$(pids_of "$component")" ] || ! is_ready "$component" || [ -n "$(changed_files_of "$component")" ]; then
             return
         fi
         UPGRADE_CP_PROVEN="$UPGRADE_CP_PROVEN $component"
     done
 }
 
-# _has_files_of_its_start COMPONENT: a process stays healthy after a file is edited that would keep it from starting again.
-_has_files_of_its_start() {
-    local ticks started path
-    ticks=$(process_start "$(pids_of "$1" | head -n 1)")
-    [ -n "$ticks" ] || return 1
-    started=$(awk -v now="$(date +%s.%N)" -v ticks="$ticks" '{ printf "%.2f", now - $1 + ticks / 100 }' /proc/uptime)
-    {
-        echo "$manifests/$1.yaml"
-        manifest_value "$1" volume | grep -Ev '^(ca-certs|[^ ]*-ca-certificates|etcd-data) ' | cut -d ' ' -f 3-
-    } | while IFS= read -r path; do
-        [ -z "$(find -H "$path" \( -type f -o -type l \) ! -name '*.log*' -newerct "@$started" -print -quit 2>/dev/null)" ] || exit 1
-    done
+# changed_files_of COMPONENT: print the files that have changed since its live process started, on one line.
+changed_files_of() {
+    printf '%s\n' "${UPGRADE_CP_CHANGED-}" | sed -n "s/^$1 //p" | comma_list
 }
 
 # run_control COMPONENT ERROR: skip the trial if the control fails with the same cause. Else succeed if the control became ready.
@@ -52,7 +45,7 @@ run_control() {
     for component in $components etcd; do
         if component_runs "$component" 2>/dev/null; then kill_component "$component"; fi
     done
-    outcome=$(_start_control "$1" 2>/dev/null | tail -n 1)
+    outcome=$({ _in_control=yes && start_control "$1" && echo ready; } 2>/dev/null | tail -n 1)
     [ "$outcome" != "$failure" ] ||
         not_tried "$1 is healthy on this node, but its running version also fails in the trial, which has no network, init containers, sidecars or emptyDir volumes: $2"
     [ "$outcome" = ready ]
@@ -71,12 +64,12 @@ _is_fault_of_node() {
     done | grep -q .
 }
 
-# _start_control COMPONENT: start it after those that it depends on. The last line of output is `ready`, or comes from run_control.
-# This deletes the trial's data, and sets `trial_dir` and `components` to those of the control. Run it in a subshell.
-_start_control() {
+# start_control COMPONENT: start it after those that it depends on. It exits if one of them fails, and returns 1 if it cannot start them.
+# This deletes the trial's data, and sets `trial_dir` and `components` to those of the control.
+start_control() {
     local trial="$trial_dir" component name
     rm -rf "$trial/data/member"
-    trial_dir=$trial/control _in_control=yes components=$(local_components)
+    trial_dir=$trial/control components=$(local_components)
     mkdir "$trial_dir" && ln -s "$trial/data" "$trial/addresses" "$trial_dir" && find_image_mounter || return
     for component in $components; do
         add_pod "$component" "$manifests/$component.yaml"
@@ -99,5 +92,5 @@ _start_control() {
             [ "$component" != "$1" ] || break
         done
     fi
-    echo ready
+    return 0
 }

@@ -5,7 +5,7 @@
 #   not_tried WHY  end the action without a trial
 
 include error-logs etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root
-include backup-files etcd-member trial-snapshot
+include backup-files configuration-files etcd-member trial-snapshot
 
 # Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
 components=$kubernetes_components
@@ -77,22 +77,11 @@ add_emulation_flags() {
     done
 }
 
-# Print a hash of what the components start with: their manifests, and the files that an administrator mounts into them.
-# Certificates and kubeconfigs are kubeadm's, and left out. So are the audit log and its rotated files, which are no settings.
+# Print a hash of what the components start with: their manifests and configuration files. The latter are listed in $trial_dir/files.
 settings_hash() {
-    local path log
-    log=$(manifest_flag kube-apiserver audit-log-path)
-    log=${log##*/}
-    {
-        cat "$trial_dir"/*/manifest
-        awk '$1 == "volume" &&
-            $2 !~ /^(ca-certs|etc-ca-certificates|usr-.*-ca-certificates|k8s-certs|etcd-certs|etcd-data|kubeconfig|flexvolume-dir)$/ {
-            sub(/^[^ ]+ [^ ]+ [^ ]+ /, ""); print
-        }' "$trial_dir"/*/pod | sort -u | while IFS= read -r path; do
-            find "$path" -type f -size -1024k ! -name "${log:--}" ! -name "${log%.*}-[0-9][0-9][0-9][0-9]-??-??T*" \
-                -exec sha256sum {} + 2>/dev/null | sort
-        done
-    } | sha256sum | cut -d ' ' -f 1
+    local component
+    for component in $components; do configuration_files <"$trial_dir/$component/pod"; done | sort -u | hash_files >"$trial_dir/files"
+    cat "$trial_dir"/*/manifest "$trial_dir/files" | sha256sum | cut -d ' ' -f 1
 }
 
 # tried_before HASH: did a trial with the same settings succeed on this node in the last seven days?

@@ -54,8 +54,13 @@ fail_exited() {
     # an alpha feature may also keep the API server from starting
     [ -z "$emulated" ] || fail_if_alpha
     run_control "$1" "$error" || way_out=". If only the trial lacks something, such as a network or a sidecar, $without_trial"
-    fail "$(component_title "$1") does not start with this node's settings: $words" \
+    fail "$(component_title "$1") does not start with this node's settings: $words$(_changed_files "$1")" \
         "correct $(setting_to_correct "$1" "$words"), then $(next_command); nothing was changed$way_out"
+}
+
+# _changed_files COMPONENT: print a sentence that names them. An error about a damaged key, for example, does not.
+_changed_files() {
+    changed_files_of "$1" | sed -n "s/^./. These files have changed since the live $1 started: &/p"
 }
 
 # fail_crashed COMPONENT SIGNAL: it died before it could log anything, so its settings are not the cause.
@@ -76,7 +81,7 @@ fail_not_ready() {
     [ -z "$emulated" ] || fail_if_alpha
     # Only of the API server is it known that the live one is ready.
     [ "$1" != kube-apiserver ] || run_control "$1" "${checks:+these checks of /readyz fail: $checks}"
-    fail "$(component_title "$1") runs, but was not ready within $max_seconds s${checks:+, for want of $checks}: $words" \
+    fail "$(component_title "$1") runs, but was not ready within $max_seconds s${checks:+, for want of $checks}: $words$(_changed_files "$1")" \
         "check what it waits for, such as a KMS plugin or an API that a feature gate needs${emulated:+ and v$emulated does not serve}, then apply again; or $without_trial"
 }
 
@@ -109,7 +114,7 @@ setting_to_correct() {
     value=${found#*=}
     file=$([ -z "$flag" ] || grep -ls -e "$flag" "$patches/$1"* 2>/dev/null | head -n 1)
     case $value in
-        '') echo "that in kubeadm-config$(configured_files "$1") or $patches" ;;
+        '') echo "that in $(changed_files_of "$1" | sed -n 's/..*/those files, /p')kubeadm-config$(configured_files "$1") or $patches" ;;
         /*)
             if [ -f "$value" ]; then
                 echo "$value, which --$flag names"

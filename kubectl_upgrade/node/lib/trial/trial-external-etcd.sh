@@ -9,8 +9,13 @@ include error-logs etcd-external etcd-member etcd-snapshot etcd-tools pod-root t
 # shellcheck disable=SC2034 # read_pods uses it
 private_etcd_url=http://127.0.0.1:2379
 
-# Make $trial_dir/etcd what build_pod_root makes of a stacked member.
-_prepare_private_etcd() {
+# prepare_private_etcd MANIFEST: make $trial_dir/etcd what build_pod_root makes of a stacked member, for the etcd of this API server.
+prepare_private_etcd() {
+    { find_external_member "$1" && find_etcd_tools "$trial_dir/etcd/image"; } || not_tried "the external etcd cannot be copied: $why"
+    { mkdir -p "$trial_dir/etcd" && _mount_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"
+}
+
+_mount_private_etcd() {
     local root="$trial_dir/etcd/root" libraries
     echo "etcd:$etcd_version" >"$trial_dir/etcd/image-name"
     printf 'word %s\n' /usr/local/bin/etcd --data-dir=/data --quota-backend-bytes=-1 >"$trial_dir/etcd/pod"
@@ -28,7 +33,7 @@ _prepare_private_etcd() {
 copy_external_data() {
     local snapshot output client="$manifests/kube-apiserver.yaml"
     [ -z "$backup" ] || client=$trial_dir/kube-apiserver/manifest
-    { find_external_member "$client" && find_etcd_tools "$trial_dir/etcd/image"; } || not_tried "the external etcd cannot be copied: $why"
+    prepare_private_etcd "$client"
     output=$(etcdctl 5 auth status)
     case $output in
         *"Status: false"*) ;;
@@ -40,5 +45,4 @@ copy_external_data() {
         --data-dir "$trial_dir/data" 2>&1 </dev/null) ||
         not_tried "the snapshot of the external etcd cannot be restored: $(last_line "$output" | omit_records)"
     discard_snapshot
-    { mkdir -p "$trial_dir/etcd" && _prepare_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"
 }

@@ -31,11 +31,16 @@ run_with_private_mounts() {
     return "$code"
 }
 
-# The start of stage 2: a disk that only the trial sees, with the components' manifests.
-prepare_manifests() {
+# The start of stage 2: a disk that only the trial sees.
+mount_trial_disk() {
     echo 1000 >/proc/self/oom_score_adj # the OOM killer takes the trial first
     mount_private_disk "$UPGRADE_CP_DISK" "$trial_dir" || not_tried "this node cannot mount a file as a disk"
     find_image_mounter
+}
+
+# The same, with the components' manifests.
+prepare_manifests() {
+    mount_trial_disk
     if [ -z "$backup" ]; then render_pods; else extract_pods; fi
 }
 
@@ -52,6 +57,11 @@ copy_and_isolate() {
         close_sockets "$component"
     done
     if etcd_is_external; then copy_external_data; else copy_data; fi
+    isolate_network "$@"
+}
+
+# isolate_network ARGUMENT…: start stage 3.
+isolate_network() {
     ip -o address show | awk '{ sub(/\/.*/, "", $4); print $4 }' >"$trial_dir/addresses"
     exec env UPGRADE_CP_STAGE=start unshare --net /bin/sh "$0" "$@"
 }
