@@ -1,6 +1,7 @@
 """Estimates how long a plan takes, from what is known about its cluster and about earlier runs on it."""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from statistics import fmean
 
 from kubectl_upgrade.engine.run_state.events import Estimate
@@ -41,6 +42,19 @@ _PREPARED_STEPS = FetchPackages, PullImages, PullEtcd, UploadFiles, TryControlPl
 # what a fast CPU shortens, besides kubeadm's work. It does not help with downloads, reboots or waiting for pods
 _LOCAL_STEPS = InstallKubeadm, InstallKubelet, BackupEtcd, TryControlPlane, ForecastDrains
 _TYPICAL = "typical step durations"
+_ESTIMATED, _BASIS = "estimated ", ", from "
+
+
+def estimate_beside_review(plan: Plan, pace: Pace, earlier: Iterable[Json]) -> Estimate:
+    """The estimate for a new plan. If its review will have another one, the line says which, and why."""
+    informed, from_file = estimate(plan, pace, earlier), _figures(estimate(plan))
+    if _figures(informed) == from_file:
+        return informed
+    return replace(informed, line=f"{informed.line}; `show` knows only the plan file, and says {from_file}")
+
+
+def _figures(expected: Estimate) -> str:
+    return expected.line.removeprefix(_ESTIMATED).partition(_BASIS)[0]
 
 
 def estimate(
@@ -73,7 +87,8 @@ def estimate(
     seconds = sum(durations.stage(stage, targets) for stage, targets in stages)
     each = [durations.target(stage, control_plane=False) for stage, _ in stages if stage.works_on_pool]
     per_worker = f" ({duration(max(each))} per worker)" if each else ""
-    line = f"estimated {duration(60 * max(1, round(seconds / 60)))}{per_worker}, from {_listed([*basis] or [_TYPICAL])}"
+    rounded = duration(60 * max(1, round(seconds / 60)))
+    line = f"{_ESTIMATED}{rounded}{per_worker}{_BASIS}{_listed([*basis] or [_TYPICAL])}"
     line += ", less what prepare has done" if is_prepared else ""
     return Estimate(seconds=round(seconds), line=line, control_planes=steps[True], others=steps[False])
 

@@ -1,5 +1,6 @@
 """The estimate of a run's duration, and what it learns from."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -14,8 +15,9 @@ from kubectl_upgrade.model.journal_event import StepDone
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.estimate import estimate
+from kubectl_upgrade.report.estimate import estimate, estimate_beside_review
 from kubectl_upgrade.report.progress import ProgressTracker
+from kubectl_upgrade.report.review import review
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
@@ -185,3 +187,14 @@ async def test_the_remaining_time_on_a_terminal_starts_at_the_estimate():
     tracker.take(expected, 0)
     tracker.take(StageBegins("v1.35.4", "prepare", ("cp1", "w1")), 0)
     assert tracker.left(0) == pytest.approx(expected.seconds, abs=1)
+
+
+async def test_plan_names_the_estimate_of_show_if_it_has_another_one():
+    plan = await _plan(1, 2)
+    shown = review(plan).summary["Duration"]
+    assert estimate_beside_review(plan, Pace(), ()).line == shown
+    line = estimate_beside_review(plan, Pace(grace_seconds={"w1": 600}), ()).line
+    golden.check(line, "grace periods", "`show`")
+    figures = re.search(r"\d.*per worker\)", shown)[0]
+    assert line.endswith(figures)
+    assert figures not in line.partition(";")[0]

@@ -89,7 +89,7 @@ def plan(
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
         from kubectl_upgrade.planner.undrained import no_drain_offer
-        from kubectl_upgrade.report.estimate import estimate
+        from kubectl_upgrade.report.estimate import estimate_beside_review
 
         print_choices(checked)
         print_check_results(checked.check_results)
@@ -99,7 +99,8 @@ def plan(
     if chosen.options.reconfigure and not made.hops and not blockers(checked.check_results):
         notify("all nodes already match kubeadm-config and kubelet-config")
     origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
-    expected = estimate(made, pace_of(checked.facts, timed=False), asyncio.run(world.state.last_run(made.cluster.uid)))
+    last_run = asyncio.run(world.state.last_run(made.cluster.uid))
+    expected = estimate_beside_review(made, pace_of(checked.facts, timed=False), last_run)
     stops = len(blockers(checked.check_results))
     write_plan(made, output, origin=origin, blockers=stops, expected=expected)
     print_hooks(made, checked.options.hooks)
