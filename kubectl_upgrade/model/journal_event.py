@@ -189,6 +189,18 @@ class Differences(JournalEvent):
     skipped: str
 
 
+@_event("node-inspected")
+class NodeInspected(JournalEvent):
+    """What the node in the subject has, before or after the run changes it."""
+
+    certificates: Mapping[str, int]
+    """kubeadm's name of a certificate → its expiry, in seconds since 1970"""
+    names: Sequence[str]
+    """the subject alternative names of the API server's certificate"""
+    etcd: str
+    """the version in etcd's manifest; empty if it is not known"""
+
+
 @_event("baseline")
 class Baseline(JournalEvent):
     """The health baseline was recorded or changed."""
