@@ -1,16 +1,31 @@
 """Reads what ties pods to nodes: their own spec, and their PersistentVolumes."""
 
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.shapes import VolumeShape
-from kubectl_upgrade.model.placement import NodeSelector, PersistentVolume, Placement, Requirement, Toleration, Volumes
+from kubectl_upgrade.model.placement import (
+    NAME_FIELD,
+    NodeSelector,
+    PersistentVolume,
+    Placement,
+    Requirement,
+    Toleration,
+    Volumes,
+)
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 # pods with the same requirements share one object
 _placement = lru_cache(10_000)(Placement)
+# the labels of a PersistentVolume that the scheduler's plugin VolumeZone reads → the label that has replaced each
+_ZONE_LABELS = {
+    f"{prefix}.kubernetes.io/{scope}": f"topology.kubernetes.io/{scope}"
+    for prefix in ("topology", "failure-domain.beta")
+    for scope in ("zone", "region")
+}
 
 
 def placement_of(pod: Json) -> Placement:
@@ -20,7 +35,19 @@ def placement_of(pod: Json) -> Placement:
         selectors.append((tuple(Requirement(key, "In", (value,)) for key, value in labels.items()),))
     if required := ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(_REQUIRED):
         selectors.append(_node_selector(required))
-    return _placement(tuple(selectors), tuple(map(_toleration, spec.get("tolerations") or ())))
+    tolerations = list(map(_toleration, spec.get("tolerations") or ()))
+    # Kubernetes' own controllers copy a nodeName from their template, but an operator may choose another one next time.
+    if node_name_manager(pod) == "kube-controller-manager":
+        selectors.append(((Requirement(NAME_FIELD, "In", (spec["nodeName"],)),),))
+        tolerations.append(Toleration(effect="NoSchedule"))  # its replacement bypasses the scheduler
+    return _placement(tuple(selectors), tuple(tolerations))
+
+
+def node_name_manager(pod: Json) -> str:
+    """Who created the pod with a nodeName; empty if nobody did. The scheduler's binding is not in managedFields."""
+    entries = pod["metadata"].get("managedFields") or ()
+    naming = (entry for entry in entries if "f:nodeName" in (entry.get("fieldsV1") or {}).get("f:spec", {}))
+    return next((entry.get("manager", "unknown") for entry in naming), "")
 
 
 def claims_of(pod: Json) -> tuple[str, ...]:
@@ -51,8 +78,18 @@ def _keyed_volume(raw: Json) -> tuple[str, PersistentVolume] | None:
         claim=f"{spec['claimRef']['namespace']}/{spec['claimRef']['name']}",
         affinity=_node_selector(required) if required else None,
         host_path=(spec.get("hostPath") or spec.get("local") or {}).get("path", ""),
+        zones=tuple(_zone_selectors(raw["metadata"].get("labels") or {})),
     )
     return volume.name if is_retained else volume.claim, volume
+
+
+def _zone_selectors(labels: Mapping[str, str]) -> Iterator[NodeSelector]:
+    """A node has to have each of these labels of a volume, or no such label at all. A value may list several zones."""
+    unlabelled = tuple(Requirement(key, "DoesNotExist") for key in _ZONE_LABELS)
+    for key, successor in _ZONE_LABELS.items():
+        if all(zones := tuple(labels.get(key, "").split("__"))):
+            by_successor = Requirement(key, "DoesNotExist"), Requirement(successor, "In", zones)
+            yield (Requirement(key, "In", zones),), by_successor, unlabelled
 
 
 def _node_selector(raw: Json) -> NodeSelector:

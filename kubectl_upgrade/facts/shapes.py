@@ -140,10 +140,23 @@ class _MovingPodStatus(_PodStatus, total=False):
     containerStatuses: list[_RunningImage] | None
 
 
+_SpecFields = TypedDict("_SpecFields", {"f:nodeName": dict[str, Any]}, total=False)
+_Fields = TypedDict("_Fields", {"f:spec": _SpecFields}, total=False)
+
+
+class _PodManager(TypedDict, total=False):
+    manager: str
+    fieldsV1: _Fields | None
+
+
+class _PodMetadata(_Metadata, total=False):
+    managedFields: list[_PodManager] | None
+
+
 class PodShape(TypedDict, total=False):
     """The fields of a pod."""
 
-    metadata: _Metadata
+    metadata: _PodMetadata
     spec: _PodSpec
     status: _MovingPodStatus
 

@@ -7,6 +7,7 @@ and node selectors, and its owner may be of any kind.
 from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 
+from kubectl_upgrade.facts.placement import node_name_manager
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.world import Json
 
@@ -51,7 +52,7 @@ def replacement(pod: Json) -> Json:
     for kind in spec.keys() & {"containers", "initContainers"}:
         spec[kind] = [{key: container[key] for key in container.keys() - _RUNTIME_FIELDS} for container in spec[kind]]
     spec["volumes"] = [volume for volume in spec.get("volumes") or () if KUBELET_VOLUMES.isdisjoint(volume)]
-    if not _names_its_node(pod):
+    if not node_name_manager(pod):
         del spec["nodeName"]
     for key in spec.keys() & {"affinity", "topologySpreadConstraints"}:
         spec[key] = deepcopy(spec[key])
@@ -63,12 +64,6 @@ def replacement(pod: Json) -> Json:
         "metadata": kept,
         "spec": {**spec, "terminationGracePeriodSeconds": _GRACE_SECONDS},
     }
-
-
-def _names_its_node(pod: Json) -> bool:
-    """Was the pod created with a nodeName? A binding by the scheduler leaves no entry in managedFields."""
-    entries = pod["metadata"].get("managedFields") or ()
-    return any("f:nodeName" in entry.get("fieldsV1", {}).get("f:spec", {}) for entry in entries)
 
 
 def _drop_merged_keys(value: object) -> None:

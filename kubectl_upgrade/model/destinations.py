@@ -31,8 +31,9 @@ class Destinations:
         return self._allowed_nodes(pod, None)
 
     def _allowed_nodes(self, pod: MovingPod, limit: int | None) -> frozenset[str]:
-        affinities = (self._volumes[claim].affinity for claim in pod.claims if claim in self._volumes)
-        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *filter(None, affinities)))
+        volumes = (self._volumes[claim] for claim in pod.claims if claim in self._volumes)
+        of_volumes = (selector for volume in volumes for selector in (volume.affinity, *volume.zones) if selector)
+        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *of_volumes))
         if (placement, limit) not in self._allowed:
             allowed = (node.name for node in self._candidates(placement) if _allows(placement, node))
             self._allowed[placement, limit] = frozenset(islice(allowed, limit))

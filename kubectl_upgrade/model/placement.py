@@ -1,10 +1,10 @@
-"""What a pod requires of its node: a node selector, node affinity, tolerations, and the node affinity of volumes."""
+"""What a pod requires of its node: a node selector, node affinity, tolerations, and the topology of its volumes."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
 
 # the only key that matchFields may have
-_NAME_FIELD = "metadata.name"
+NAME_FIELD = "metadata.name"
 
 
 class Taint(NamedTuple):
@@ -38,7 +38,7 @@ class Requirement(NamedTuple):
     values: tuple[str, ...] = ()
 
     def value_on(self, node_name: str, labels: Mapping[str, str]) -> str | None:
-        return node_name if self.key == _NAME_FIELD else labels.get(self.key)
+        return node_name if self.key == NAME_FIELD else labels.get(self.key)
 
     def matches(self, node_name: str, labels: Mapping[str, str]) -> bool:
         value = self.value_on(node_name, labels)
@@ -71,6 +71,8 @@ class PersistentVolume(NamedTuple):
     affinity: NodeSelector | None = None
     host_path: str = ""
     """the directory of a hostPath volume or a local volume"""
+    zones: tuple[NodeSelector, ...] = ()
+    """what its zone and region labels require of a node"""
 
     def __str__(self) -> str:
         return f"PersistentVolume {self.name}"

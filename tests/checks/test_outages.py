@@ -3,14 +3,17 @@
 import pytest
 
 from kubectl_upgrade.facts.nodes import node_object
+from kubectl_upgrade.facts.placement import list_volumes
 from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.simulation.api_paths import VOLUMES
+from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import harm
 from tests.support.add_ons import add_pdb
+from tests.support.data_apps import NETWORK_DISK, DataApp, claim, host_path
 from tests.support.drains import options, small
-from tests.support.workloads import add_job, add_stateful_set, local_volume, pinned, remove_taints
+from tests.support.workloads import add_job, add_stateful_set, findings_in, local_volume, pinned, remove_taints
 
 
 def node(name, labels=None, *, ready="True", annotations=None, **spec):
@@ -72,6 +75,50 @@ def test_a_pod_moves_only_to_a_node_that_its_spec_allows(spec, other, moves):
     pod = moving_pod({"metadata": {"namespace": "shop", "name": "db"}, "spec": {"nodeName": "w1", **spec}}, ())
     own = node("w1", {"disk": "ssd", "zone": "a"})
     assert Destinations([own, other], {}).cannot_move(pod) != moves
+
+
+def created_by(manager, field):
+    return {"managedFields": [{"manager": manager, "fieldsV1": {"f:spec": {f"f:{field}": {}}}}]}
+
+
+@pytest.mark.parametrize(
+    ("metadata", "blocks"),
+    [
+        (created_by("kube-controller-manager", "nodeName"), False),
+        (created_by("kube-controller-manager", "volumes"), True),
+        (created_by("database-operator", "nodeName"), True),
+    ],
+    ids=["from the template", "from the scheduler", "from an operator"],
+)
+async def test_a_node_name_in_the_template_keeps_a_pod_with_its_host_path(metadata, blocks):
+    operator = small(workers=2)
+    (pod,) = DataApp(operator.model, "Deployment", "db", ["w1"], {"/data": host_path("/srv/db")}).pods
+    pod["metadata"] |= metadata
+    assert bool(findings_in(await operator.plan(), "local-data")) == blocks
+
+
+ZONE, OLD_ZONE = "topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"
+
+
+@pytest.mark.parametrize(
+    ("of_volume", "of_other_node", "moves"),
+    [
+        ({ZONE: "a"}, {ZONE: "a"}, True),
+        ({ZONE: "a"}, {ZONE: "b"}, False),
+        ({ZONE: "a__b"}, {ZONE: "b"}, True),
+        ({ZONE: "a"}, {}, True),
+        ({ZONE: "a"}, {OLD_ZONE: "a"}, False),
+        ({OLD_ZONE: "a"}, {ZONE: "a"}, True),
+        ({OLD_ZONE: "a"}, {ZONE: "b"}, False),
+    ],
+)
+async def test_a_pod_stays_in_the_zone_that_the_labels_of_its_volume_name(of_volume, of_other_node, moves):
+    model = small(workers=2).model
+    (pod,) = DataApp(model, "StatefulSet", "db", ["w1"], {"/data": claim(model, "db", **NETWORK_DISK)}).pods
+    model.store.find(VOLUMES, "pv-db")["metadata"]["labels"] = of_volume
+    volumes = await list_volumes(simulated_world(model).cluster)
+    destinations = Destinations([node("w1", {ZONE: "a"}), node("w2", of_other_node)], volumes)
+    assert destinations.cannot_move(moving_pod(pod, ())) != moves
 
 
 async def warnings(operator, to="v1.35.4"):
