@@ -17,7 +17,10 @@ def schedule_pinned(cluster: ModelCluster, pod: Json) -> None:
         return
     required = pod["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
     (name,) = required["nodeSelectorTerms"][0]["matchFields"][0]["values"]
-    if reason := _rejection(cluster, name, pod["spec"].get("tolerations", [])):
+    if not cluster.workloads.has_scheduler:
+        pod["status"] = {"phase": "Pending"}
+        cluster.later(_RETRY_SECONDS, lambda: schedule_pinned(cluster, pod))
+    elif reason := _rejection(cluster, name, pod["spec"].get("tolerations", [])):
         message = f"0/{len(cluster.nodes)} nodes are available: 1 {reason}."
         condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message}
         pod["status"] = {"phase": "Pending", "conditions": [condition]}

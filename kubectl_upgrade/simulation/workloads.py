@@ -37,6 +37,8 @@ class Workloads:
         self._cluster = cluster
         self.crashing: dict[str, Version] = {}
         """label `k8s-app` → the first kubelet version on which its pods crash"""
+        self.has_scheduler = True
+        """otherwise new pods stay Pending without a condition"""
         self._pending: dict[str, Json] = {}
         self._made = 0
         self._names: list[str] = []
@@ -183,6 +185,10 @@ class Workloads:
             self._schedule(pod)
 
     def _schedule(self, obj: Json, *, at_once: bool = False) -> None:
+        if not self.has_scheduler:
+            self._pending[obj["metadata"]["uid"]] = obj
+            obj["status"] = {"phase": "Pending"}
+            return
         pinned = obj["spec"].get("nodeSelector", {}).get("kubernetes.io/hostname") or self._node_of_volume(obj)
         anywhere = "tolerations" in obj["spec"]
         if pinned is None:
