@@ -42,6 +42,14 @@ class WaitLimit:
         if has_progressed:
             self._progress_at = self.waited
 
+    def begin_phase(self) -> None:
+        """Start to wait for something else. That counts as progress, and the cap still counts from the start."""
+        self.idle, self._fewest = 0, inf
+
+    @property
+    def seconds_to_cap(self) -> float:
+        return self.cap_seconds - self.waited
+
     @property
     def is_at_cap(self) -> bool:
         return self.waited - (self._progress_at if self.cap_from_last_progress else 0) >= self.cap_seconds

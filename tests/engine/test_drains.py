@@ -8,6 +8,7 @@ import pytest
 
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
+from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS
@@ -238,7 +239,7 @@ async def test_refused_evictions_are_retried_with_growing_pauses(retry_after: in
     api = OnePod(world.clock, retry_after, len(pauses))
     pool = plan.pools[0]
     context = step_context(plan, Worker(pool.nodes[0], pool), replace(world, cluster=cast("Any", api)))
-    evictions = Evictions(context, lambda _: None)
+    evictions = Evictions(context, lambda _: None, WaitLimit(900, 900))
     await evictions.begin()
     await context.until("w1 drained", 900, evictions.round)
     assert [round(after - before) for before, after in pairwise(api.asked)] == pauses

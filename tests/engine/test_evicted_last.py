@@ -84,12 +84,24 @@ async def test_without_the_permission_to_read_volumes_the_pod_is_evicted_like_an
     assert 120 < await seconds_down(operator) < 120 + BRIEF
 
 
-async def test_the_last_pods_have_their_own_timeout():
+async def test_the_last_pods_are_not_evicted_just_before_the_timeout():
     operator = with_database()
-    add_slow_neighbor(operator.model, 50)
-    pods_of(operator.model, "db")[0]["spec"]["terminationGracePeriodSeconds"] = 50
-    await seconds_down(operator, drain_seconds=60)
-    assert upgraded_workers(operator) == {"w1", "w2"}
+    add_slow_neighbor(operator.model, 190)
+    (database,) = pods_of(operator.model, "db")
+    database["spec"]["terminationGracePeriodSeconds"] = 20
+    with pytest.raises(StepError, match="reserved for the last evictions"):
+        await seconds_down(operator, drain_seconds=200)
+    assert not was_evicted(database)
+
+
+async def test_a_grace_period_longer_than_the_timeout_does_not_keep_the_last_pods_from_being_evicted():
+    operator = with_database()
+    add_slow_neighbor(operator.model, 100)
+    (database,) = pods_of(operator.model, "db")
+    database["spec"]["terminationGracePeriodSeconds"] = 1800
+    with pytest.raises(StepError, match="after 200 s"):  # a simulated pod uses its whole grace period
+        await seconds_down(operator, drain_seconds=200)
+    assert was_evicted(database)
 
 
 @pytest.mark.parametrize("pdb_owner", ["", "Kafka"])

@@ -67,7 +67,7 @@ async def test_a_namespace_or_a_stored_waiver_covers_pods_that_start_after_the_p
     )
     await finish(operator, plan)
     assert all(map(was_evicted, pods))
-    assert "evicting shop/runner after waiting for 1 min" in notes(operator)
+    assert "evicting shop/runner after waiting for 30 s" in notes(operator)
 
 
 @pytest.mark.slow

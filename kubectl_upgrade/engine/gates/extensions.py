@@ -17,6 +17,8 @@ from kubectl_upgrade.world import Json
 
 # of the time that a window has beyond the usual estimate. The rest is the time in which the node can start
 _SPARE_SHARE = 0.75
+# A drain's timeout covers pods that declare no more than this, such as those with the default grace period.
+_ORDINARY_SECONDS = 120
 
 
 def allowance(window: Window, usual_seconds: float, extension: float) -> int:
@@ -25,26 +27,44 @@ def allowance(window: Window, usual_seconds: float, extension: float) -> int:
 
 
 async def declared_extension(run: Run, stage: Stage, node: str) -> int:
-    """The total of the waits that the node's pods extend, each up to its cap. 0 if the stage has no window."""
+    """The time that the node's pods may add to the stage's timeouts, up to their caps. 0 if it has no window."""
     steps: tuple[DrainNode | WaitMachine, ...] = (*stage.steps_of(DrainNode), *stage.steps_of(WaitMachine))
     extensible = [step for step in steps if step.cap_seconds > step.timeout_seconds]
     if stage.window is None or not extensible:
         return 0
     try:
         pods = await run.world.cluster.list("/api/v1/pods", fields=f"spec.nodeName={node},{UNFINISHED}")
-        in_drain = [await _work_seconds(run, pods)]
+        in_drain = await _drain_seconds(run, [pod for pod in pods if must_move(pod)])
     except ApiError:  # an estimate must not hold up the run that restores the only API server
         return 0
-    in_drain += [read(pod) for pod in pods if must_move(pod) for read in (stop_seconds, probe_seconds)]
-    after_boot = [probe_seconds(pod) for pod in pods if not must_move(pod)]
-    declared = ((step, max(in_drain if isinstance(step, DrainNode) else after_boot, default=0)) for step in extensible)
-    return sum(min(seconds, step.cap_seconds) for step, seconds in declared if seconds > step.timeout_seconds)
+    after_boot = max((probe_seconds(pod) for pod in pods if not must_move(pod)), default=0)
+    extension = 0
+    for step in extensible:
+        if isinstance(step, DrainNode):
+            extension += min(in_drain, step.cap_seconds - step.timeout_seconds)
+        elif after_boot > step.timeout_seconds:
+            extension += min(after_boot, step.cap_seconds)
+    return extension
+
+
+async def _drain_seconds(run: Run, pods: Sequence[Json]) -> int:
+    """The sum of what the pods declare for a drain's phases: unfinished work, most evictions, and the last ones."""
+    most, last = 0, 0
+    for pod in pods:
+        seconds = max(stop_seconds(pod), probe_seconds(pod))
+        if seconds <= _ORDINARY_SECONDS:
+            continue
+        if await run.replicas.immovable.cannot_move(moving_pod(pod, ())):
+            last = max(last, seconds)
+        else:
+            most = max(most, seconds)
+    return await _work_seconds(run, pods) + most + last
 
 
 async def _work_seconds(run: Run, pods: Sequence[Json]) -> int:
     """The time until the last deadline of the pods that a drain would wait for. Any other pod is evicted at once."""
     longest, read = 0, dict[str, Controllers]()
-    for raw in filter(must_move, pods):
+    for raw in pods:
         pod = moving_pod(raw, ())
         if pod.kind in {JOB, RUNNER} and pod.workload not in read:
             read[pod.workload] = await read_controller(run.world.cluster, pod.kind, pod.namespace, pod.owner)

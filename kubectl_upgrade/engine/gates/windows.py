@@ -12,6 +12,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of, window_seconds_needed
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
 
 def require_window_for_new_run(plan: Plan, pause_after: str, now: datetime) -> None:
@@ -38,13 +39,15 @@ def require_worker_window(run: Run, hop: Hop, stage: Stage, turns: int = 1, *, e
     if stage.window is None:
         return
     seconds, basis = _expected_seconds(run, hop, stage)
+    drain_timeout = sum(drain.timeout_seconds for drain in stage.steps_of(DrainNode))
+    # `plan` has only made sure that the window is as long as `longest_seconds`
+    usual = min(seconds + drain_timeout, stage.longest_seconds)
     if extension:
         basis += ", plus the time that this node's pods declare"
     # the slowest node may have had an extension too
-    usual = min(seconds, stage.longest_seconds)
-    seconds = usual + allowance(stage.window, usual, seconds - usual + extension)
-    error = _does_not_fit(run.world.clock.now(), hop, stage, turns * seconds, f"a node needs {seconds:.0f} s ({basis})")
-    if error is not None:
+    needed = usual + allowance(stage.window, usual, max(seconds - usual, 0) + extension)
+    needs = f"a node needs {needed:.0f} s ({basis})"
+    if error := _does_not_fit(run.world.clock.now(), hop, stage, (turns - 1) * seconds + needed, needs):
         raise error
 
 
@@ -101,7 +104,8 @@ def _expected_seconds(run: Run, hop: Hop, stage: Stage) -> tuple[float, str]:
     for stages in ([stage], alike):
         times = [run.history.slowest.get(str(hop.id_of(candidate)), 0.0) for candidate in stages]
         if any(times):
-            return max(times), "the time of the slowest node so far"
+            plus_drain = ", plus the drain timeout" if stage.steps_of(DrainNode) else ""
+            return max(times), f"the time of the slowest node so far{plus_drain}"
     return stage.longest_seconds, (
         "no node has finished yet, so this is its drain, reboot and hook timeouts plus 5 minutes"
     )

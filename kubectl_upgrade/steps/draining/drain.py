@@ -30,9 +30,10 @@ from kubectl_upgrade.steps.draining.delays import expected_delays
 from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
 from kubectl_upgrade.steps.draining.unfinished_work import UnfinishedWork, UnfinishedWorkError
-from kubectl_upgrade.steps.effects import NODE, Effects, Site, api
+from kubectl_upgrade.steps.effects import NODE, Effects, Site, api, only
 from kubectl_upgrade.steps.local_data import UnacceptedLossError, check_drain
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.steps.try_pod import TEST_POD
 from kubectl_upgrade.workloads.holds import may_need_majority
 from kubectl_upgrade.world import Json
 
@@ -64,9 +65,11 @@ class DrainNode(Step):
     If a pod would lose state in an emptyDir or a hostPath, and `mayLose` does not name it, nothing is evicted: the run
     skips a worker, and stops at a control plane node.
 
-    A drain has up to three phases, and each may take `timeoutSeconds`. First, with `unfinishedWork`, it waits for pods
-    whose work an eviction would lose. Then it evicts most pods. Last, it evicts the pods that cannot run on another
-    node and whose workload is down without them.
+    A drain has up to three phases, which share its timeout. First, with `unfinishedWork`, it waits for pods whose work
+    an eviction would lose. Then it evicts most pods. Last, it evicts the pods that cannot run on another node and whose
+    workload is down without them. A phase ends early enough to leave the later ones time for their evictions.
+
+    If the plan has test pods, the drain only starts once kube-scheduler has responded to one.
 
     If the drain times out, the node is uncordoned, provided that this run cordoned it. The run then stops, or continues
     with the other nodes.
@@ -76,7 +79,7 @@ class DrainNode(Step):
     max_timeout_seconds: Seconds | None = None
     """the total to which the timeout may be extended. The timeout starts again after each progress, and while the
     drain may be waiting for a node that the run has drained earlier. It is longer if a pod's grace period, probes or
-    activeDeadlineSeconds need more time. Without this field, `timeoutSeconds` is fixed
+    activeDeadlineSeconds need more time. Without this field, `timeoutSeconds` limits the whole drain
     """
     on_timeout: Literal["stop", "skip-node"] = field(default="stop", metadata=SHOWN)
     """`skip-node`: leave this worker at its version and continue with the others; the run ends with a list of skipped
@@ -100,6 +103,7 @@ class DrainNode(Step):
     """
 
     def effects(self, site: Site) -> Effects:
+        yield from only("if the plan has test pods", TEST_POD)
         yield api("patch", "nodes", NODE, "cordons it")
         yield api("create", "pods/eviction", "*/*", "the pods on this node")
         for name in site.surge:
@@ -109,13 +113,10 @@ class DrainNode(Step):
     def cap_seconds(self) -> int:
         return max(self.timeout_seconds, self.max_timeout_seconds or 0)
 
-    def limit(self) -> WaitLimit:
-        """The limit for a wait that starts now."""
-        return WaitLimit(self.timeout_seconds, self.cap_seconds)
-
     async def run(self, context: StepContext) -> None:
+        limit = WaitLimit(self.timeout_seconds, self.cap_seconds)
         evictions = Evictions(
-            context, partial(self._require_evictable, context.consent), falls_back=self.failed_surge == "evict"
+            context, partial(self._require_evictable, context.consent), limit, falls_back=self.failed_surge == "evict"
         )
         try:
             pdbs = await self._check_pods(context)
@@ -123,9 +124,9 @@ class DrainNode(Step):
             await cordon(context)
             if self.unfinished_work != "evict":
                 may_lose = partial(self._may_lose, context.consent)
-                await UnfinishedWork(context, pdbs, evictions.remaining, may_lose).wait(self.limit())
+                await UnfinishedWork(context, pdbs, evictions.remaining, may_lose, limit).wait()
             await evictions.begin(resumed=is_resumed, needs_majority=partial(self._needs_majority, pdbs))
-            await evictions.finish(self.limit())
+            await evictions.finish()
         except EvictionRefusedError as error:
             message = await _give_up(context, evictions, error.message)
             raise StepError(message, f"{error.fix}, then run apply again") from error

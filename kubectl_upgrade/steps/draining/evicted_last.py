@@ -57,7 +57,7 @@ class EvictedLast:
         return None
 
     async def is_their_turn(
-        self, left: Sequence[Json], blocked_by_controllers: Collection[str], limit_seconds: int
+        self, left: Sequence[Json], blocked_by_controllers: Collection[str], limit_seconds: float
     ) -> bool:
         """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
         if self._has_unknown_volumes:

@@ -3,12 +3,13 @@
 The drain works in *rounds*. Each one lists the node's pods and tries to evict them. A pod may stay for three reasons:
 
 - The API *refuses* its eviction, usually for a PodDisruptionBudget. It is retried after a pause.
-- We *hold* it, for example as the last Ready replica. A *firm* hold outlasts the timeout; any other ends with it.
+- We *hold* it, for example as the last Ready replica. A *firm* hold lasts; any other ends with the timeout, or when
+  the drain has only just enough time left to evict the pod.
 - It is *evicted last*, because it cannot run elsewhere and its workload would be down until the uncordon.
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 
@@ -24,7 +25,7 @@ from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
 from kubectl_upgrade.steps.draining.evicted_last import EvictedLast
 from kubectl_upgrade.steps.draining.refusals import Refusals
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
-from kubectl_upgrade.steps.draining.waiting import wait_for
+from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.steps.local_data import begin_drain
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.holds import Hold
@@ -58,12 +59,15 @@ class Evictions:
     context: StepContext
     require_evictable: Callable[[Sequence[Json]], None]
     """raises EvictionRefusedError for pods that the plan forbids to evict"""
+    limit: WaitLimit
+    """of the whole drain"""
     falls_back: bool = False
     """evict the only pod of a Deployment if its rolling restart fails"""
     _refusals: Refusals = field(init=False)
     _surge: Surge = field(init=False)
     _evicted_last: EvictedLast = field(init=False)
-    _limit_seconds: int = 0
+    _available_seconds: float = 0
+    """the time that was left for the evictions when they began"""
     _on_node: SharedList[list[Json]] = field(init=False)
     _retry_at: dict[str, float] = field(default_factory=dict)
     """pod's uid → when its eviction may be tried again"""
@@ -76,7 +80,7 @@ class Evictions:
     _holds: dict[str, Hold] = field(default_factory=dict)
     """pod's uid → why the last round did not try to evict it"""
     _expired_holds: set[str] = field(default_factory=set)
-    """uids of the pods whose hold has ended with the first timeout"""
+    """uids of the pods whose hold has ended"""
     _awaited_pods: Sequence[Json] = ()
     """the pods that the drain is waiting for"""
     _has_recorded_losses: bool = False
@@ -109,6 +113,7 @@ class Evictions:
 
         Raises UnacceptedLossError if one of them would lose state.
         """
+        self._available_seconds = self.limit.seconds_to_cap
         running = [pod for pod in await self.remaining() if not _is_terminating(pod)]
         self._has_recorded_losses = await begin_drain(self.context, running)
         to_evict = [pod for pod in running if not surged_deployment(self.context, pod)]
@@ -121,30 +126,26 @@ class Evictions:
             uids = [_uid(pod) for pod in await self.remaining() if not _is_terminating(pod)]
             await self.context.journal(journal_event.PodsStayed(self.context.node.name, uids=uids))
 
-    async def finish(self, limit: WaitLimit) -> None:
-        """Evict the pods, and wait until they are gone. Raises StepError on timeout.
-
-        The pods that are evicted last get the same time again, so that they are not evicted just before the timeout.
-        """
-        self._limit_seconds = limit.seconds
-        await self._wait(limit)
+    async def finish(self) -> None:
+        """Evict the pods, and wait until they are gone. Raises StepError on timeout."""
+        await self._wait()
         if self._evicted_last.waiting:
             self._evicted_last.release()
-            await self._wait(limit)
+            await self._wait()
 
-    async def _wait(self, limit: WaitLimit) -> None:
+    async def _wait(self) -> None:
         """Run rounds until the awaited pods are gone, or raise StepError on timeout."""
         name = self.context.node.name
         while True:
             try:
-                return await wait_for(self, f"{name} drained", replace(limit))  # a copy, so its time starts again
+                return await wait_for(self, f"{name} drained", self.limit)
             except StepError as error:
                 firm_holds = [hold for hold in self._holds.values() if hold.firm]
                 can_end_holds = self._holds and not firm_holds and not self._expired_holds
-                if not can_end_holds:
+                if not can_end_holds or self.limit.seconds_to_cap <= self.reserved_seconds():
                     fix = firm_holds[0].fix if firm_holds else _UNBLOCK + self._evicted_last.advice()
                     raise StepError(error.message, fix).with_awaited(self._awaited()) from error
-                # The first timeout ends the holds. Wait again, so that their pods get the same time to leave.
+                # The first timeout ends the holds. Wait again, so that their pods get time to leave.
                 self._expired_holds = set(self._holds)
 
     def _awaited(self) -> Awaited:
@@ -182,6 +183,10 @@ class Evictions:
             limits.append(self._start_seconds[workload])
         return max(limits)
 
+    def reserved_seconds(self) -> float:
+        """For the pods that are evicted last, so that their workloads do not go down just before the timeout."""
+        return time_to_terminate(self._evicted_last.waiting.values(), self._available_seconds)
+
     async def round(self) -> str | None:
         """Evict the pods whose turn it is. Returns which pods are left and why, or None if this wait is over."""
         pods = await self.remaining()
@@ -205,7 +210,8 @@ class Evictions:
         blocked = [pod for pod in running if _uid(pod) in self._wait_reasons]
         refused = [pod for pod in blocked if _uid(pod) not in self._holds]
         blocked_by_controllers = self._refusals.blocked_by_controllers(refused)
-        if await self._evicted_last.is_their_turn(pods, blocked_by_controllers, self._limit_seconds):
+        limit_seconds = min(self.limit.seconds, self._available_seconds)
+        if await self._evicted_last.is_their_turn(pods, blocked_by_controllers, limit_seconds):
             return None  # `finish` continues with the pods that are evicted last
         reasons = self._describe_blocked(blocked)
         reasons += await self._describe_terminating([pod for pod in pods if _is_terminating(pod)])
@@ -216,6 +222,10 @@ class Evictions:
 
     async def _find_holds(self, pods: Sequence[Json]) -> dict[str, Hold]:
         """Hold the pods that a rolling restart is replacing, and those that their workload cannot spare yet."""
+        # A pod whose hold ends needs time to terminate, and the pods that are evicted last may follow it.
+        is_last_chance = self.limit.seconds_to_cap <= 2 * time_to_terminate(pods, self._available_seconds)
+        if is_last_chance and not any(hold.firm for hold in self._holds.values()):
+            self._expired_holds.update(self._holds)
         holds = await self._surge.held(pods, self._expired_holds)
         others = [pod for pod in pods if _uid(pod) not in holds]
         holds |= await self.context.replicas.held(self.context.node.name, others, self._expired_holds)

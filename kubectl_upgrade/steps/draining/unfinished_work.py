@@ -17,7 +17,7 @@ from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.model.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.steps.base import StepContext
-from kubectl_upgrade.steps.draining.waiting import wait_for
+from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.workloads.holds import Hold, unfinished_work
 from kubectl_upgrade.world import Json
 
@@ -41,6 +41,8 @@ class UnfinishedWork:
     """lists the pods that the drain still has to evict"""
     may_lose: Callable[[MovingPod], bool]
     """whether the plan allows evicting this pod at the timeout"""
+    limit: WaitLimit
+    _listed: Sequence[Json] = ()
     _held: dict[MovingPod, Hold] = field(default_factory=dict)
     _declared: int = 0
     _reported: set[str] = field(default_factory=set)
@@ -51,14 +53,14 @@ class UnfinishedWork:
     def __post_init__(self) -> None:
         self._began = self.context.clock.now()
 
-    async def wait(self, limit: WaitLimit) -> None:
+    async def wait(self) -> None:
         """Return when the node's pods may be evicted. Raises UnfinishedWorkError if some must stay."""
         try:
-            await wait_for(self, "pods to finish", limit, _POLL_SECONDS)
+            await wait_for(self, "pods to finish", self.limit, _POLL_SECONDS)
         except StepError:
             # The API may have been unavailable, so decide on current pods.
             await self.round()
-            self._time_out(duration(min(int(limit.waited), limit.cap_seconds)))
+            self._time_out(duration(min(int(self.limit.waited), self.limit.cap_seconds)))
 
     def missing(self) -> int:
         return len(self._held)
@@ -69,10 +71,15 @@ class UnfinishedWork:
     async def declared_seconds(self) -> int:
         return self._declared
 
+    def reserved_seconds(self) -> float:
+        """For two phases: most pods, and those that are evicted last."""
+        return 2 * time_to_terminate(self._listed, self.limit.cap_seconds)
+
     async def round(self) -> str | None:
         """Name the pods that still have to finish, if any."""
         held, declared = {}, 0
-        for raw in await self.pods():
+        self._listed = await self.pods()
+        for raw in self._listed:
             pod = moving_pod(raw, self.pdbs.get(raw["metadata"]["namespace"], ()))
             if raw["metadata"].get("deletionTimestamp"):
                 continue
