@@ -30,7 +30,6 @@ def meaning(line):
         ("report_no_document a why", Tag.NO_DOCUMENT, "a why"),
         ("report_kernel 6.1 6.2", Tag.KERNEL, "6.1 6.2"),
         ("report_downtime 7", Tag.DOWNTIME, "7"),
-        ("report_renewed apiserver 2028-01-01 2027-01-01", Tag.RENEWED, "apiserver 2028-01-01 2027-01-01"),
     ],
 )
 def test_each_function_prints_its_tag(call, tag, text):
@@ -54,8 +53,6 @@ NOT_BOOTED = "Kernel 6.1.0-41-amd64 is installed but was not booted: check the b
     [
         (NOT_BOOTED, Tag.WARNING, NOT_BOOTED),
         ("Tried before, on 2026-12-20 at 10:00 UTC", Tag.TRIED, "before, on 2026-12-20 at 10:00 UTC"),
-        ("apiserver ends on 2028-01-01; before: 2027-01-01", Tag.RENEWED, "apiserver 2028-01-01 2027-01-01"),
-        ("admin.conf expires on 2028-01-01; before: 2027-01-01", Tag.RENEWED, "admin.conf 2028-01-01 2027-01-01"),
         ("update curl 1 2", Tag.UPDATE, "curl 1 2"),
         ("held curl 1 2", Tag.HELD, "curl 1 2"),
         ("needs-reboot a new kernel", Tag.NEEDS_REBOOT, "a new kernel"),

@@ -22,16 +22,6 @@ is_named() {
     case " $files " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
-# Print `NAME DATE` for each certificate that kubeadm manages.
-expiry_dates() {
-    kubeadm certs check-expiration --cert-dir "$pki" -o json 2>/dev/null </dev/null |
-        awk -F '"' '
-            /"certificateAuthorities"/ { exit }
-            $2 == "name" { name = $4 }
-            $2 == "expirationDate" && $4 { print name, substr($4, 1, 10) }
-        '
-}
-
 files=$*
 kubeadm=kubeadm
 version=$(kubeadm version -o short 2>&1 </dev/null) ||
@@ -46,12 +36,7 @@ if is_named names; then
     renew_apiserver_names "$version"
 fi
 if is_named certificates; then
-    before=$(expiry_dates) && renew_certificates
+    renew_certificates
 fi
 finish_node_copy
 replace_files "$node_copy"
-if is_named certificates; then
-    expiry_dates | while read -r name date; do
-        report_renewed "$name" "$date" "$(printf '%s\n' "$before" | sed -n "s,^$name ,,p")"
-    done
-fi

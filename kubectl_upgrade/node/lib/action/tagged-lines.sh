@@ -61,11 +61,6 @@ report_downtime() {
     printf 'seconds %s\n' "$1"
 }
 
-# report_renewed CERTIFICATE NEW_EXPIRY_DATE OLD_EXPIRY_DATE
-report_renewed() {
-    printf 'renewed %s %s %s\n' "$1" "$2" "$3"
-}
-
 # report_revision REVISION: a resumed repair reads this line again, so it has to survive a power cut.
 report_revision() {
     printf 'etcd-revision %s\n' "$1" && { [ ! -f /dev/stdout ] || sync -d /dev/stdout; }
