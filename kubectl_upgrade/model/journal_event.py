@@ -148,6 +148,21 @@ class ImagePulled(JournalEvent):
     image: str
 
 
+@_event("pod-placed")
+class PodPlaced(JournalEvent):
+    """kube-scheduler has placed a test pod of this run, so it has to respond before each drain."""
+
+    subject: str = ""
+
+
+@_event("outside-window")
+class OutsideWindow(JournalEvent):
+    """The target with this name has been in progress outside its maintenance window, until the time of the entry."""
+
+    since: str
+    """in ISO 8601; a later entry with the same value extends the period"""
+
+
 @_event("step-begins")
 class StepBegins(JournalEvent):
     """The subject of a step's events is its ID."""

@@ -14,6 +14,7 @@ from kubectl_upgrade.model.comparison import Comparison, Problem
 from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry
 from kubectl_upgrade.model.lost_data import Losses
+from kubectl_upgrade.model.overruns import Overruns
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -79,6 +80,8 @@ class JournalState:
     """the result of the last comparison with it"""
     downtime: Downtime = field(default_factory=Downtime)
     losses: Losses = field(default_factory=Losses)
+    overruns: Overruns = field(default_factory=Overruns)
+    has_placed_test_pod: bool = False
     undrained: dict[str, journal_event.Undrained] = field(default_factory=dict)
     """target → the pods that stay on it, until they have been compared"""
     changed_pods: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -124,6 +127,7 @@ class JournalState:
         self.availability.take(event, at)
         self.downtime.take(event, at)
         self.losses.take(event, at)
+        self.overruns.take(event, at)
         self._take_of_step(event, at)
         self._take_of_target(event)
         self._take_of_clients(event, at)
@@ -221,6 +225,8 @@ class JournalState:
                 self.digest, self.plan = event.subject, event.plan
             case journal_event.Pause():
                 self.pauses.add(event.subject)
+            case journal_event.PodPlaced():
+                self.has_placed_test_pod = True
             case journal_event.Soaked():
                 self._take_soak(event)
             case journal_event.RunEnding():
@@ -268,8 +274,9 @@ class JournalState:
         return Comparison.of(self.health.comparison).left_down if self.health and self.health.comparison else ()
 
     def with_downtime(self, verdict: str = "") -> str:
-        """The verdict about the workloads, followed by the sentences about those that were down or lost data."""
-        return " ".join(filter(None, (verdict, self.downtime.sentence(shared=self.shared), self.losses.sentence())))
+        """The verdict about the workloads, followed by the sentences about outages, lost data and overrun windows."""
+        sentences = self.downtime.sentence(shared=self.shared), self.losses.sentence(), self.overruns.sentence()
+        return " ".join(filter(None, (verdict, *sentences)))
 
     def nodes_visited(self) -> frozenset[str]:
         """Names of all targets that the run has started, even if only in a non-disruptive stage."""
