@@ -16,6 +16,8 @@ from kubectl_upgrade.report.downloads import binary_url
 _ARCHIVE = "kubernetes-src.tar.gz"
 _CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
 _TAG = r'"([A-Za-z0-9][A-Za-z0-9._-]*)"'
+# a key of SupportedEtcdVersion: a minor version, or its distance from kubeadm's own
+_ETCD_KEY = r"(?:(\d+)|uint8\(getSkewedKubernetesVersion\(([-+]?\d+)\)\.Minor\(\)\))"
 
 
 def published_image_tags(version: Version, binaries_url: str, report: Callable[[str], None]) -> dict[str, str]:
@@ -44,10 +46,21 @@ def _constants(archive: Path) -> str:
 def _tags(constants: str, minor: int) -> dict[str, str]:
     coredns = re.search(rf"^\s*CoreDNSVersion += {_TAG}", constants, re.MULTILINE)
     pause = re.search(rf"^\s*PauseVersion += {_TAG}", constants, re.MULTILINE)
-    etcd_table = constants.partition("SupportedEtcdVersion = map")[2].partition("}")[0]
-    etcd = {int(key): tag for key, tag in re.findall(rf"^\s*(\d+): +{_TAG}", etcd_table, re.MULTILINE)}
+    etcd = _etcd_table(constants, minor)
     # kubeadm uses the nearest entry for a minor version outside the table, which may be its own
     nearest = min(max(minor, min(etcd, default=0)), max(etcd, default=0))
     if not (coredns and pause and nearest in etcd):
         raise ParseError(f"{_CONSTANTS} does not define CoreDNSVersion, PauseVersion and SupportedEtcdVersion")
     return {"coredns": coredns[1], "etcd": etcd[nearest], "pause": pause[1]}
+
+
+def _etcd_table(constants: str, minor: int) -> dict[int, str]:
+    """Minor version → its tag of etcd. An entry in an unknown form may be the right one, so it fails."""
+    table = constants.partition("SupportedEtcdVersion = map[uint8]string{")[2].partition("}")[0]
+    tags = {}
+    for line in filter(None, (line.partition("//")[0].strip() for line in table.splitlines())):
+        if not (entry := re.fullmatch(rf"{_ETCD_KEY}: +{_TAG},", line)):
+            raise ParseError(f"SupportedEtcdVersion in {_CONSTANTS} has an entry in an unknown form")
+        number, skew, tag = entry.groups()
+        tags[int(number) if number else minor + int(skew)] = tag
+    return tags

@@ -37,11 +37,11 @@ undrained:
 
 images:
 - first: 1.37.0
-  last: 1.37.3
+  last: 1.37.4
   etcd: 3.7.0-0
   coredns: v1.14.6
   pause: 3.10.2
-  source: https://github.com/kubernetes/kubernetes/blob/v1.37.3/cmd/kubeadm/app/constants/constants.go
+  source: https://github.com/kubernetes/kubernetes/blob/v1.37.4/cmd/kubeadm/app/constants/constants.go
 
 containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it

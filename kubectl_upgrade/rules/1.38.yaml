@@ -15,8 +15,8 @@ undrained:
     source: https://github.com/kubernetes/kubernetes/pull/141345
 
 images:
-- first: 1.38.0
-  last: 1.38.0
+- first: 1.38.0-rc.0
+  last: 1.38.0-rc.0
   etcd: 3.7.3-0
   coredns: v1.15.0
   pause: 3.10.2

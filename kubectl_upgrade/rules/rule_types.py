@@ -17,6 +17,7 @@ Component = Annotated[str, OneOf(COMPONENTS)]
 Minor = Annotated[str, Pattern(r"1\.[0-9]+", "a minor version such as 1.35")]
 # of Kubernetes, etcd or containerd
 Release = Annotated[Version, Pattern(r"[0-9]+\.[0-9]+\.[0-9]+", "a release such as 3.6.11")]
+AnyRelease = Annotated[Version, Pattern(r"[0-9]+\.[0-9]+\.[0-9]+(-[a-z]+\.[0-9]+)?", "a release such as 1.38.0-rc.0")]
 Name = Annotated[str, Pattern(r"[A-Z][A-Za-z0-9]+", "a name such as SidecarContainers")]
 Flag = Annotated[str, Pattern(r"[a-z0-9-]+", "a flag such as boot-id-file")]
 Words = Annotated[str, Pattern(r"[^\n]{1,300}", "one line of at most 300 characters")]
@@ -172,9 +173,9 @@ class EtcdRule(EtcdMinimum):
 class ImagesRule:
     """The tags of etcd, CoreDNS and pause that a range of kubeadm releases uses."""
 
-    first: Release
-    last: Release
-    """the newest release that is known to use them"""
+    first: AnyRelease
+    last: AnyRelease
+    """the newest release that is known to use them; the tags of a release candidate may change before the release"""
     etcd: EtcdTag
     coredns: Annotated[str, Pattern(r"v1\.[0-9]+\.[0-9]+", "a tag such as v1.13.1")]
     pause: Annotated[str, Pattern(r"3\.[0-9.]+", "a tag such as 3.10.1")]

@@ -45,10 +45,9 @@ def _images(old: Source, new: Source) -> Iterator[str]:
     if old.etcd.rpartition(".")[0] != new.etcd.rpartition(".")[0]:
         yield f"# etcd goes from {old.etcd} to {new.etcd}: add `etcd:` with what its upgrade guide requires first"
     etcd, coredns, pause = (new.line(CONSTANTS, rf'\b{name} = "(.*)"') for name in _TAGS)
-    release = f"{new.version.major}.{new.version.minor}.{new.version.patch}"
     yield "images:"
-    yield f"- first: {release}"
-    yield f"  last: {release}"
+    yield f"- first: {new.version.bare}"
+    yield f"  last: {new.version.bare}"
     yield f"  etcd: {etcd.match[1]}"
     yield f"  coredns: {coredns.match[1]}"
     yield f"  pause: {pause.match[1]}"

@@ -34,7 +34,7 @@ class Server(BaseHTTPRequestHandler):
             return
         body = path.removesuffix(".sha256").encode()
         if body.endswith(b"/kubernetes-src.tar.gz"):
-            body = source_archive(constants_of(36))
+            body = source_archive(constants_of("v1.36.8"))
         if path.endswith(".sha256"):
             body = hashlib.sha256(body).hexdigest().encode()
         self.send_response(200)
@@ -110,9 +110,9 @@ def test_releases_that_the_rules_do_not_know_need_no_kubeadm(server, tmp_path, m
     text = PLAN.read_text().replace("v1.36.3", versions[0]).replace("v1.36.8", versions[1])
     components = ("apiserver", "controller-manager", "scheduler", "proxy")
     images = {f"kube-{name}:{version}" for name in components for version in versions}
-    with registry_with(tmp_path, monkeypatch, {*images, "etcd:3.6.9-0", "coredns/coredns:v1.99.1", "pause:3.99"}):
+    with registry_with(tmp_path, monkeypatch, {*images, "etcd:3.6.8-0", "coredns/coredns:v1.14.2", "pause:3.10.2"}):
         download(server, directory, "[amd64]", text=text)
-    tags = {"coredns": "v1.99.1", "etcd": "3.6.9-0", "pause": "3.99"}
+    tags = {"coredns": "v1.14.2", "etcd": "3.6.8-0", "pause": "3.10.2"}
     assert json.loads((directory / "index.json").read_text())["image_tags"] == dict.fromkeys(versions, tags)
     assert all((directory / f"image/amd64/{name}/{tag}.tar").is_file() for name, tag in tags.items())
     assert not list(directory.rglob("*src*"))

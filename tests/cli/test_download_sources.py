@@ -1,6 +1,7 @@
 """What `download` reads besides the files that it copies: a release's image tags, and the repository's signing key."""
 
 import hashlib
+import re
 import subprocess
 
 import pytest
@@ -10,8 +11,9 @@ from kubectl_upgrade.downloader.image_tags import published_image_tags
 from kubectl_upgrade.downloader.repositories import Repositories
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.rules import images_with, known_minors
 from release.minor.modules import KUBERNETES, fetch
-from tests.support.downloads import CONSTANTS, constants_of, source_archive
+from tests.support.downloads import CONSTANTS, EXCERPTS, constants_of, source_archive
 from tests.support.lab_cache import cached_files
 from tests.support.node.publisher import DAY, NOW, publisher
 from tests.support.output import lines_with
@@ -42,9 +44,19 @@ def test_the_tags_in_the_real_source_are_those_of_the_real_kubeadm(tmp_path, pre
     assert tags == dict(image.rpartition("/")[2].split(":") for image in listed.split() if "/kube-" not in image)
 
 
-def test_the_etcd_of_the_own_minor_is_chosen(tmp_path):
-    tags = tags_from(tmp_path, "v1.34.13", source_archive(constants_of(34, etcd="3.6.9-1")))
-    assert tags["etcd"] == "3.6.9-1"
+@pytest.mark.parametrize("minor", known_minors())
+def test_the_tags_of_every_minor_are_read(tmp_path, minor):
+    (excerpt,) = EXCERPTS.glob(f"v{minor}.*")
+    known = images_with(Version.parse(excerpt.stem))
+    tags = tags_from(tmp_path, excerpt.stem, source_archive(excerpt.read_text()))
+    assert tags == {"etcd": known.etcd, "coredns": known.coredns, "pause": known.pause}
+
+
+@pytest.mark.parametrize(("version", "key"), [("v1.34.5", "34"), ("v1.35.12", "(0).Minor())")])
+def test_the_etcd_of_the_own_minor_is_chosen(tmp_path, version, key):
+    constants = re.sub(rf'(?<={re.escape(key)}): +".*"', ': "3.6.9-1"', constants_of(version))
+    with_later_minor = constants.replace("\t}", '\t\t36: "3.9.1-0",\n\t}')
+    assert tags_from(tmp_path, version, source_archive(with_later_minor))["etcd"] == "3.6.9-1"
 
 
 @pytest.mark.parametrize(
@@ -52,12 +64,13 @@ def test_the_etcd_of_the_own_minor_is_chosen(tmp_path):
     [
         None,
         b"<html>",
-        source_archive(constants_of(34))[:60],
-        source_archive(constants_of(34), "README.md"),
-        source_archive(constants_of(34).replace("PauseVersion", "SandboxVersion")),
-        source_archive(constants_of(34, etcd="../3.6.9")),
+        source_archive(constants_of("v1.34.5"))[:60],
+        source_archive(constants_of("v1.34.5"), "README.md"),
+        source_archive(constants_of("v1.34.5").replace("PauseVersion", "SandboxVersion")),
+        source_archive(constants_of("v1.34.5").replace("3.6.5-0", "../3.6.9")),
+        source_archive(constants_of("v1.34.5").replace("34:", "currentMinor:")),
     ],
-    ids=["missing", "no archive", "truncated", "no constants", "renamed", "no tag"],
+    ids=["missing", "no archive", "truncated", "no constants", "renamed", "no tag", "unknown key"],
 )
 def test_tags_are_never_guessed(tmp_path, archive):
     with pytest.raises(PreflightError, match=r"v1\.34\.13") as refused:

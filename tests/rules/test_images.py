@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.rules import known_minors, needed_images, unknown_images
+from kubectl_upgrade.rules import known_minors, needed_images, rules_for, unknown_images
 from tests.support.sample_facts import sample_facts
 
 TO = Version.parse("v1.35.4")
@@ -53,5 +53,5 @@ def test_the_images_of_every_patch_release_since_v1_33_are_known() -> None:
     config = sample_facts().kubeadm_config
     for minor in known_minors()[known_minors().index("1.33") :]:
         unknown = [bool(unknown_images(config, Version.parse(f"v{minor}.{patch}"))) for patch in range(30)]
-        assert not unknown[0], minor
+        assert not unknown[0] or rules_for(Version.parse(f"v{minor}.0")).images[-1].last.pre, minor
         assert unknown == sorted(unknown), minor

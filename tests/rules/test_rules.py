@@ -55,6 +55,8 @@ def test_every_minor_names_the_images_of_its_kubeadm(file: Path) -> None:
     ends = [end for images in found.images for end in (images.first, images.last)]
     assert ends
     assert ends == sorted(ends)
+    for images in found.images:
+        assert images.last.pre or "-rc." not in images.source, "a release can have other tags than its candidate"
     assert {end.line for end in ends} == {f"v{file.stem}"}
     assert shipped_with(int(file.stem[2:])), "its CoreDNS is newer than the library that checks/coredns.py is read from"
 

@@ -8,18 +8,18 @@ import socket
 import subprocess
 import tarfile
 from contextlib import closing, contextmanager
+from pathlib import Path
 
 from tests.lab.until import until
 from tests.support.node.oci import oci_archive
 
 CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
+EXCERPTS = Path(__file__).parent.parent / "data/kubeadm-constants"
 
 
-def constants_of(minor, etcd="3.6.9-0"):
-    """The parts of kubeadm's constants.go that name images. Only the entry of this minor version has this etcd."""
-    table = f'\t\t{minor - 1}: "3.5.1-0",\n\t\t{minor}: "{etcd}",\n\t\t{minor + 1}: "3.9.1-0",\n'
-    names = '\tDefaultEtcdVersion = "3.9.1-0"\n\tCoreDNSVersion = "v1.99.1"\n\tPauseVersion = "3.99"\n'
-    return f"const (\n{names})\n\nvar (\n\tSupportedEtcdVersion = map[uint8]string{{\n{table}\t}}\n)\n"
+def constants_of(version):
+    """The lines of this release's constants.go that name images."""
+    return (EXCERPTS / f"{version}.txt").read_text()
 
 
 def source_archive(text, path=CONSTANTS):
