@@ -10,6 +10,7 @@ def effects_of_engine(plan: Plan) -> Effects:
     yield command("systemd-run --unit=upgrade-cp-* /bin/sh *", "each step's script")
     yield file("{/var/lib/upgrade-cp/,/run/upgrade-cp-*}", "scripts, records, downloads")
     yield file("{*/.upgrade-cp-*,*.upgrade-cp}", "copies beside a replaced file")
+    yield from only("with needrestart", file("/etc/needrestart/conf.d/zz-upgrade-cp.conf*", "exempts those scripts"))
     leases = [LOCK_NAME, BASELINE_NAME]
     if plan.availability:
         leases.append(PROBE_NAME)

@@ -38,6 +38,7 @@ EX_USAGE=64 EX_UNAVAILABLE=69 EX_SOFTWARE=70 EX_CANTCREAT=73 EX_IOERR=74 EX_TEMP
 cd / || exit "$EX_SOFTWARE"
 
 backups=/var/backups/upgrade-cp
+needrestart_exception=/etc/needrestart/conf.d/zz-upgrade-cp.conf
 prepare_run=00000000000000000000000000000000
 bundle=${0%/*}
 base=${bundle%/*}
@@ -231,6 +232,16 @@ record_exit() {
     printf '%-8s\n' "$2" 1<>"$1/exit.reserved" && sync -d "$1/exit.reserved" && mv "$1/exit.reserved" "$1/exit" && sync -d "$1"
 }
 
+# After an unattended update, needrestart restarts every service that uses a replaced library, which would interrupt an action.
+# It reads its directory in alphabetical order, and fails on an incomplete file. A failure to write this one stops nothing.
+exempt_from_needrestart() {
+    if [ -d "${needrestart_exception%/*}" ] && [ ! -e "$needrestart_exception" ]; then
+        # shellcheck disable=SC2016 # Perl code
+        (umask 022 && write_durably "$needrestart_exception" '# Written by kubectl upgrade-cp, and removed when its run ends.
+push @{$nrconf{blacklist_rc}}, qr(^upgrade-cp-);') 2>/dev/null
+    fi
+}
+
 # start_unit UNIT FENCE ACTION ARGS…: record the start, then let systemd call this script again with the verb `run`.
 start_unit() {
     local unit="$1" held="$2" start_record message state oom_policy=''
@@ -244,6 +255,7 @@ action $*"
         rm -rf "$base/units/$unit"
         fail "$EX_IOERR" "cannot write $base/units/$unit: nothing was started"
     fi
+    exempt_from_needrestart
     # When the OOM killer ends one process, such as a trial's API server, systemd would stop the whole unit before it records an exit
     # code. OOMPolicy=continue prevents that. Before version 243, systemd neither needs nor accepts this property.
     [ -z "$(systemctl show --property=DefaultOOMPolicy --value </dev/null 2>/dev/null 9<&-)" ] || oom_policy="continue"
@@ -412,6 +424,7 @@ release() {
     rm -rf "$base/units" "$base/fence" "$base/fence.tmp" "$base/fence.suspended" ||
         fail "$EX_IOERR" "cannot remove records in $base"
     sync -d "$base"
+    rm -f "$needrestart_exception" "$needrestart_exception.tmp" 2>/dev/null
     # Remove the bundles that a client of any version has installed. One that an administrator installed has no .ours file, and stays.
     for mark in "$base"/bundle-*.ours; do
         [ ! -e "$mark" ] || rm -rf "${mark%.ours}" "$mark" || fail "$EX_IOERR" "cannot remove ${mark%.ours}"
@@ -446,7 +459,7 @@ fetch() {
 # receive RUN EPOCH OWNER SHA256 BYTES PATH → held … | received | refused WHY
 # Save the file on stdin, provided that the action upload-files has listed it in `upload-list`.
 receive() {
-    local caller="$1 $2 $3" sha256="$4" bytes="$5" path="$6" keep="$base/keep-$1" held partial checksum
+    local caller="$1 $2 $3" sha256="$4" bytes="$5" path="$6" keep="$base/keep-$1" held partial checksum=''
     check_fence "$1" "$2" "$3"
     # An administrator installs the bundle to limit sudo to this script. Such a user must not upload binaries that then run as root.
     # Such a bundle has no .ours file, and it is the only kind that contains facts/. Either sign is enough to refuse.
@@ -461,10 +474,12 @@ receive() {
     # The name includes the PID, because an earlier call that lost its connection may still be writing.
     partial=$keep/uploads/$path.$$
     mkdir -p "${partial%/*}"
-    checksum=$(head -c "$bytes" | tee "$partial" | sha256sum)
-    if [ "${checksum%% *}" != "$sha256" ]; then
+    if head -c "$bytes" >"$partial"; then
+        checksum=$(sha256sum <"$partial")
+    fi
+    if [ -n "$checksum" ] && [ "${checksum%% *}" != "$sha256" ]; then
         answer "refused it does not have the checksum that the index lists"
-    elif [ "$(stat -c %s "$partial")" = "$bytes" ] && sync -d "$partial" && mv "$partial" "$keep/uploads/$path"; then
+    elif [ -n "$checksum" ] && sync -d "$partial" && mv "$partial" "$keep/uploads/$path"; then
         answer received
     else
         answer "refused it cannot be written to $keep/uploads"

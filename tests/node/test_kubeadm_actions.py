@@ -79,6 +79,15 @@ def test_kubeadm_is_repeated_only_after_a_slow_health_check(node, action, error,
     assert error in done.text
 
 
+def test_kubeadm_survives_a_tee_that_exits_after_its_first_read(node):
+    """That of uutils 0.8.0 does so."""
+    node.program("tee", "#!/bin/sh\nexec dd bs=64k count=1 status=none\n")
+    node.program("kubeadm", KUBEADM + "for n in 1 2 3; do sleep 0.1; echo phase $n; done; printf 'no \\\\n newline'\n")
+    done = node.act("kubeadm-node", "none", "none")
+    assert done.code == 0
+    assert "phase 3\nno \\n newline\n" in done.text
+
+
 @pytest.mark.parametrize("ignored", ["all", "ALL", "Swap,all", "--force", "Swap,", "a=b", "''", "'Swap --force'"])
 def test_ignores_named_errors_only(node: Machine, ignored: str) -> None:
     for done in (node.act("kubeadm-apply", "v1.35.4", "none", ignored), node.act("kubeadm-node", "none", ignored)):

@@ -23,7 +23,7 @@ _SETTINGS = re.compile(
     re.VERBOSE,
 )
 # Not every Linux system has these. CI does, see .ci/as-user.
-_OPTIONAL_PROGRAMS = ("bash", "curl", "dash", "git", "openssl", "pgrep", "ps", "ssh", "ssh-keygen")
+_OPTIONAL_PROGRAMS = ("bash", "curl", "dash", "git", "openssl", "perl", "pgrep", "ps", "ssh", "ssh-keygen")
 _MISSING_PROGRAMS = [name for name in _OPTIONAL_PROGRAMS if shutil.which(name) is None]
 
 

@@ -62,6 +62,7 @@ def stubbed(stubs: Path, actions: Mapping[str, str], backups: Path | None = None
     assert helper.count("\nPATH=") == 1
     assert helper.count("\nbackups=/var/backups/upgrade-cp\n") == 1
     helper = helper.replace("\nPATH=", f"\nPATH={stubs}:")
+    helper = helper.replace("=/etc/needrestart/", f"={stubs}/needrestart/")
     if backups is not None:
         helper = helper.replace("\nbackups=/var/backups/upgrade-cp\n", f"\nbackups={backups}\n")
     files = {"helper.sh": helper.encode()} | {path: ours[path] for path in ("lib/unit-state.sh", "lib/time-limits.sh")}

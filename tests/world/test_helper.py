@@ -100,6 +100,20 @@ def test_a_systemd_without_oom_policies_starts_the_unit(node: LocalNode) -> None
     assert ended(node)[0] == "exited 0"
 
 
+def test_needrestart_ignores_the_units_until_the_node_is_released(node: LocalNode) -> None:
+    (directory := node.stubs / "needrestart/conf.d").mkdir(parents=True)
+    answer(node, "start", RUN, "1", OWNER, UNIT, "print")
+    ended(node)
+    (exception,) = directory.glob("*.conf")
+    # needrestart evaluates the file, and then matches each unit in this way
+    code = r"""our %nrconf = (blacklist_rc => []); do shift or die;
+        for my $rc (@ARGV) { print "$rc\n" unless grep { $rc =~ /$_/ } @{$nrconf{blacklist_rc}} }"""
+    restarted = subprocess.check_output(["perl", "-e", code, exception, f"{UNIT}.service", "cron.service"], text=True)
+    assert restarted.split() == ["cron.service"]
+    assert answer(node, "release", RUN, "1", OWNER) == "released"
+    assert not list(directory.iterdir())
+
+
 def test_an_action_gets_a_clean_environment(node: LocalNode) -> None:
     answer(node, "start", RUN, "1", OWNER, UNIT, "environment")
     state, output = ended(node)

@@ -5,13 +5,23 @@ include time-limits
 
 _job_timeouts=0 _job_timed_out=''
 
+# _print_and_save FILE: read to the end of the input, whatever fails. The tee of uutils 0.8.0 exits early, which kills kubeadm with SIGPIPE.
+_print_and_save() {
+    local line
+    while IFS= read -r line || [ -n "$line" ]; do
+        printf '%s\n' "$line"
+        printf '%s\n' "$line" 2>/dev/null >>"$1"
+    done
+}
+
 # run_kubeadm COMMAND…: run it, and return its exit code. `should_repeat_kubeadm` then says whether to run it again.
 run_kubeadm() {
     local output="$UPGRADE_CP_KEEP/kubeadm-output" code
+    rm -f "$output"
     { code=$({ {
         "$@" </dev/null 2>&1 3>&- 4>&-
         echo "$?" >&3
-    } | tee "$output" >&4; } 3>&1); } 4>&1
+    } | _print_and_save "$output" >&4; } 3>&1); } 4>&1
     _job_timed_out=''
     if [ "$code" != 0 ]; then _job_timed_out=$(grep -s '\[ERROR CreateJob\].*did not complete' "$output"); fi
     rm -f "$output"

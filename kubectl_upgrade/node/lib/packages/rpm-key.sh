@@ -142,7 +142,8 @@ update_imported_keys() {
         download_key curl_download "$url" || continue
         for key in $(rpm -q gpg-pubkey 2>/dev/null | grep -v ' '); do
             rpm -q --qf '%{DESCRIPTION}\n' "$key" >"$imported.asc" || continue
-            read_keyring "$imported.asc" | tee "$imported" | list_packets >"$imported.packets" || continue
+            read_keyring "$imported.asc" >"$imported" || continue
+            list_packets <"$imported" >"$imported.packets" || continue
             extends_keys "$imported.packets" "$key_file.packets" || continue
             add_signatures "$imported" "$key_file.packets" || continue
             armor_keys <"$imported" >"$imported-new.asc" || fail_to_write "$imported-new.asc"
