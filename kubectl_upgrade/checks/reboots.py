@@ -34,6 +34,7 @@ def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     Changes that were not made persistent are lost in a reboot. Swap may be enabled again so that the kubelet does not
     start, etcd's disk may not be mounted so that its member has no data, or the container runtime may not be enabled.
     cloud-init may regenerate /etc/hosts without the name of the API endpoint, or the node may get another host name.
+    A line in /etc/fstab without `nofail` whose disk is gone stops the boot.
     The run would stop at the first such node, leaving it drained and down. A waiver covers only the mounts and the
     entries in /etc/hosts that the plan lists.
     """
@@ -79,6 +80,7 @@ def _problems(
             "list this device in /etc/fstab without noauto, or enable a mount unit for it",
             mount,
         )
+    yield from _fstab_problems(reboot)
     if reboot.relabels:
         message = "SELinux will relabel all files at the next boot (/.autorelabel), which can take hours"
         yield _Problem(
@@ -104,6 +106,19 @@ def _problems(
     yield from _name_problems(node, reboot)
     for reason in reboot.reasons:
         yield _Problem(Level.INFO, f"a reboot is already pending: {reason}", "")
+
+
+def _fstab_problems(reboot: Reboot) -> Iterator[_Problem]:
+    """A required mount that fails at boot leaves the node in emergency mode."""
+    make_optional = "add the option nofail to its line in /etc/fstab, or remove that line"
+    for disk in reboot.missing_disks:
+        message = (
+            f"/etc/fstab requires {disk}, which does not exist: the node would boot into emergency mode, without ssh"
+        )
+        yield _Problem(Level.BLOCKER, message, f"correct the device, {make_optional}")
+    for mount in reboot.unmounted:
+        message = f"/etc/fstab requires {mount}, which is not mounted now: if that fails at boot, ssh does not start"
+        yield _Problem(Level.WARN, message, f"verify that you can mount it, {make_optional}")
 
 
 def _swap_problem(reboot: Reboot) -> _Problem:

@@ -151,6 +151,10 @@ class Reboot:
     """crontabs, units and scripts that run swapoff at boot"""
     by_hand: tuple[str, ...] = ()
     """file systems used by Kubernetes that the next boot does not mount"""
+    missing_disks: tuple[str, ...] = ()
+    """`SOURCE for MOUNT`, for each disk that /etc/fstab requires at boot and that does not exist"""
+    unmounted: tuple[str, ...] = ()
+    """mount points that /etc/fstab requires at boot, and where nothing is mounted now"""
     unset: tuple[str, ...] = ()
     """kernel settings that are currently in effect, but are not set at boot"""
     boot_mib: int

@@ -56,6 +56,8 @@ def test_healthy_nodes_survive_a_reboot() -> None:
             {"by_hand": ("/var/lib/etcd",)},
             "/var/lib/etcd",
         ),
+        ({"missing_disks": ("/dev/sdb1 for /srv",)}, "/dev/sdb1 for /srv"),
+        ({"unmounted": ("/srv",)}, "/srv"),
         ({"relabels": True}, "SELinux"),
         ({"boot_mib": 59}, "/boot"),
         ({"unset": ("net.ipv4.ip_forward=1",)}, "net.ipv4.ip_forward=1"),

@@ -12,7 +12,7 @@ PLAIN = frozenset(
     """[ awk base64 basename cat chcon chmod chown chroot cksum cmp comm cp cpio cut dd df diff dirname du echo env expr
     fallocate false find findmnt flock fold free gawk getent grep gzip head id install join ln ls lsattr mawk mkdir
     mkfifo mktemp mountpoint mv nice nproc nsenter od paste pgrep printf ps readlink realpath rev rm rmdir sed seq
-    setpriv sha256sum sha512sum sleep sort ss stat sync tac tail tar tee test timeout touch tr true uname uniq unshare
+    setpriv sha256sum sha512sum sleep sort ss stat sync tac tail tar test timeout touch tr true uname uniq unshare
     wc which xargs""".split()  # noqa: SIM905 - a list would take a line for each
 )
 WRAPPERS = SHELLS | PLAIN | {"sudo", "doas"}
@@ -60,6 +60,7 @@ _READ_ONLY = {
     "ssh-keygen": "-l",
     "systemctl": r"$|(--\S+ )*(--version|show|cat|status|is-|list-)",
     "systemd-analyze": r"(--\S+ )*cat-config",
+    "systemd-fstab-generator": r"/run/upgrade-cp-",
     "unix_chkpwd": "",  # for sudo
     "zypper": r"(.* )?(search|info|list-\w+|needs-rebooting|--download-only)\b"
     r"|(?!.*import-keys).*--cache-dir .* refresh",

@@ -1,4 +1,4 @@
-"""Whether the next boot mounts etcd's disk: a real file system and findmnt, with a stand-in for systemd."""
+"""What the next boot mounts: a real file system, findmnt and systemd's generator, with a stand-in for systemctl."""
 
 import pytest
 
@@ -43,3 +43,36 @@ def test_a_disk_counts_only_if_the_next_boot_mounts_it(bare):
         bare.write("/unit", "\n".join(("Id=var-lib-etcd.mount", "Where=/var/lib/etcd", *unit.split(), "")))
         is_mounted[name] = "/var/lib/etcd" not in bare.fact("reboot").by_hand
     assert is_mounted == {name: expected for name, (_, _, expected) in CASES.items()}
+
+
+def test_only_a_required_disk_that_is_gone_stops_the_boot(bare):
+    bare.must("truncate -s 4M /disk && mkfs.ext4 -q /disk && cp /disk /spare && mkdir -p /srv/data")
+    bare.must("mount -o loop /disk /srv/data")
+    gone = f"UUID={OTHER_UUID}"
+    fstab = f"""
+        {gone} /srv/old\\040disk ext4 defaults 0 2
+        /dev/gone /srv/device xfs noatime 0 0
+        /gone.img /srv/image ext4 loop 0 0
+        /spare /srv/spare ext4 loop 0 0
+        /disk /srv/data ext4 loop 0 0
+        {gone} / ext4 defaults 0 1
+        {gone} /srv/optional ext4 nofail 0 2
+        {gone} /srv/on-demand ext4 x-systemd.automount 0 2
+        {gone} /srv/iscsi ext4 _netdev 0 2
+        # {gone} /srv/comment ext4 defaults 0 2
+        /dev/sr0 /media/cdrom udf,iso9660 user,noauto 0 0
+        /dev/gone none swap sw 0 0
+        /not/yet /srv/bound none bind 0 0
+        /mnt/disk* /srv/pool fuse.mergerfs defaults 0 0
+        //files/share /srv/share cifs password=secret 0 0
+        tmpfs /srv/scratch tmpfs defaults 0 0
+    """
+    bare.write("/etc/fstab", fstab)
+    reboot = bare.fact("reboot")
+    assert set(reboot.missing_disks) == {
+        f"/dev/disk/by-uuid/{OTHER_UUID} for /srv/old disk",
+        "/dev/gone for /srv/device",
+        "/gone.img for /srv/image",
+    }
+    assert reboot.unmounted == ("/srv/spare",)
+    assert not bare.must("find /run -name 'upgrade-cp-fstab*'")

@@ -25,6 +25,8 @@ def reboot(lines: Lines) -> Reboot:
         swaps=() if "masked" in lines.all("swap-target") else (*_fstab_swaps(lines), *_unit_swaps(units)),
         swapoff_files=lines.all("swapoff"),
         by_hand=tuple(_lost_mounts(lines, units)),
+        missing_disks=lines.all("missing-source"),
+        unmounted=lines.all("not-mounted"),
         unset=tuple(_unset(lines)),
         boot_mib=int(free) // _KIB_IN_MIB,
         kernel_mib=-(-int(needed) // _KIB_IN_MIB),

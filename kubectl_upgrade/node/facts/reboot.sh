@@ -49,6 +49,29 @@ mounts() {
     done
 }
 
+# missing-source SOURCE for MOUNT | not-mounted MOUNT: a disk in /etc/fstab without which the next boot ends in emergency mode.
+# systemd's generator decides which lines those are. It gets a directory of its own, so this changes no unit.
+required_mounts() {
+    local units unit source mount
+    units=$(mktemp -d "${PROBE_CACHE:-/run}/upgrade-cp-fstab.XXXXXX") || return
+    PATH=/usr/lib/systemd/system-generators:/lib/systemd/system-generators SYSTEMD_LOG_TARGET=null \
+        systemd-fstab-generator "$units" "$units" "$units" </dev/null >/dev/null 2>&1
+    for unit in "$units"/local-fs.target.requires/*.mount; do
+        # systemd creates the source of a bind mount, and that of FUSE is not a file
+        if [ ! -e "$unit" ] || grep -Eq '^(Type=fuse\.|Options=(.*,)?r?bind(,|$))' "$unit"; then continue; fi
+        source=$(sed -n '/^What=/ { s///; s/%%/%/g; p; }' "$unit")
+        mount=$(sed -n '/^Where=/ { s///; s/%%/%/g; p; }' "$unit")
+        # the kernel's command line names the root file system
+        if [ "$mount" = / ] || [ "${source#/}" = "$source" ]; then continue; fi
+        if [ ! -e "$source" ]; then
+            printf 'missing-source %s for %s\n' "$source" "$mount"
+        elif ! find_mount "$mount" >/dev/null; then
+            printf 'not-mounted %s\n' "$mount"
+        fi
+    done
+    rm -rf "$units"
+}
+
 # Print the files that run swapoff at boot. Whether that covers all swap, and happens after swapon, is not known.
 swapoff_files() {
     grep -lsE '^\s*@reboot\s[^#]*\bswapoff\s' /etc/crontab /etc/cron.d/* /var/spool/cron/root /var/spool/cron/*tabs/root
@@ -88,6 +111,7 @@ echo "swap-target $(systemctl is-enabled swap.target 2>/dev/null </dev/null)"
 grep -Es '^\s*\S+\s+\S+\s+swap\s' /etc/fstab | sed 's/^/fstab /'
 swapoff_files | sed 's/^/swapoff /'
 mounts
+required_mounts
 echo "ip-forward $(cat /proc/sys/net/ipv4/ip_forward)"
 grep -s '^br_netfilter ' /proc/modules
 for directory in sysctl.d modules-load.d; do
