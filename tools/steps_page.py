@@ -14,7 +14,7 @@ _HEAD = """\
 
 `make docs` generates this page from the code. `kubectl upgrade-cp explain STEP` prints the same for one step.
 
-A plan contains only these steps and the values in their `with`, never commands. `kubectl upgrade-cp show PLAN` prints
+A plan contains only these steps and the values in their `with`, never commands. `show --verbose PLAN` prints
 which steps run on each node, and with which arguments. `show --text PLAN` also prints the scripts. A step is undone by
 `abort`, by a later step of the plan, or by the step itself when it fails. *No* means that its effect remains, and a new
 plan continues from there. Plans of earlier releases can also contain [retired steps](compatibility.md#retired-steps).

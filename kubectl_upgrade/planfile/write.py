@@ -99,7 +99,7 @@ def hop_comment(hop: Hop, staying: tuple[Pool, ...]) -> str:
 def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = True) -> str:
     """Say which nodes the stage upgrades, how many at once, what it does to them, and what follows."""
     does = step_titles(type(planned.step) for planned in stage.steps)
-    lines = [f"{_describe_targets(stage, targets)}{_describe_concurrency(stage, targets)}: {does}."]
+    lines = [f"{stage_nodes(stage, targets)}: {does}."]
     lines += [*_reasons(stage, upgrade=upgrade), *_workarounds(stage)]
     left = [
         worker.pool.programs for worker in targets if isinstance(worker, Worker) and worker.pool.programs is not None
@@ -113,6 +113,11 @@ def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = 
     if after is not None and after.pause:
         lines.append("Then the run pauses. Run `apply` again to continue.")
     return "\n".join(lines)
+
+
+def stage_nodes(stage: Stage, targets: tuple[Target, ...]) -> str:
+    """Say which nodes the stage works on, and how many at once."""
+    return f"{_describe_targets(stage, targets)}{_describe_concurrency(stage, targets)}"
 
 
 def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:

@@ -91,4 +91,5 @@ def repair_stages(plan: RepairPlan, node: str = "") -> Iterator[StageReview]:
             parts.setdefault(steps, []).append(name)
         if parts:
             about = "all nodes at once" if stage.parallel else "one node at a time"
-            yield StageReview(f"{HOP}/{stage.stage}", (about,), tuple(parts.items()))
+            summary = f"{some_of(targets)}, {about}" if len(targets) > 1 else targets[0]
+            yield StageReview(f"{HOP}/{stage.stage}", summary, (about,), tuple(parts.items()))

@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
-from kubectl_upgrade.planfile.write import stage_comment
+from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
 from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
@@ -31,6 +32,8 @@ class StageReview:
 
     name: str
     """`v1.35.4/workers`"""
+    summary: str
+    """its targets, how many at a time, and any soak or pause, in one line"""
     about: tuple[str, ...]
     """which targets, how many at a time, and why"""
     parts: tuple[tuple[tuple[StepDetail, ...], list[str]], ...]
@@ -57,7 +60,16 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
             )
             about = [line for line in comment.splitlines() if line not in told]
             told.update(about)
-            yield StageReview(str(hop.id_of(stage)), tuple(about), tuple(parts.items()))
+            yield StageReview(str(hop.id_of(stage)), _summary(stage, targets), tuple(about), tuple(parts.items()))
+
+
+def _summary(stage: Stage, targets: tuple[Target, ...]) -> str:
+    parts = [stage_nodes(stage, targets)]
+    if stage.after and stage.after.soak_seconds:
+        parts.append(f"a soak of {duration(stage.after.soak_seconds)}")
+    if stage.after and stage.after.pause:
+        parts.append("a pause")
+    return "; then ".join(parts)
 
 
 def _action(plan: Plan, step: Step, target: Target) -> str:

@@ -23,6 +23,7 @@ from kubectl_upgrade.report.stage_details import stages
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.journal import JournalFile
+from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.output import lines_with
 from tests.support.simulated_runs import simulate_run
@@ -37,6 +38,17 @@ def _run(*words: object, code: int = 0) -> Result:
     done = CliRunner().invoke(app, [str(word) for word in words])
     assert done.exit_code == code, (done.output, done.exception)
     return done
+
+
+def test_show_has_one_line_for_each_stage_unless_verbose() -> None:
+    file = ROOT / "plans" / "three-control-planes.yaml"
+    data = json.loads(_run("show", "-o", "json", file).stdout)
+    short, verbose = _run("show", file).stdout, _run("show", "--verbose", file).stdout
+    assert len(short.splitlines()) <= 40
+    assert [line.split()[0] for line in lines_with(short, "  v1.37.3/")] == [stage["stage"] for stage in data["stages"]]
+    assert all(text in short for text in (data["digest"], "\nWaivers ", "\nEdited ", "WARN  etcd-minimum"))
+    assert all(text in verbose and text not in short for text in ("drain-node", "info  package-holds"))
+    golden.check_lines(_run("show", ROOT / "plans" / "canary-and-window.yaml").stdout, "  v1.37.3/")
 
 
 def test_show_prints_every_step_and_its_action() -> None:
@@ -59,13 +71,14 @@ def test_show_prints_the_steps_of_one_node() -> None:
     assert "no node w99" in str(_run("show", "--node", "w99", PLAN, code=1).exception)
 
 
-def test_show_wraps_every_line_between_words_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("verbose", [False, True])
+def test_show_wraps_every_line_between_words_on_a_terminal(monkeypatch: pytest.MonkeyPatch, *, verbose: bool) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("NO_COLOR", "1")
     plan = load_checked((ROOT / "plans" / "canary-and-window.yaml").read_bytes(), "p")
-    piped = review_text(review(plan), list(stages(plan)))
+    piped = review_text(review(plan), list(stages(plan)), verbose=verbose)
     with redirect_stdout(Terminal()):
-        wrapped = review_text(review(plan), list(stages(plan)))
+        wrapped = review_text(review(plan), list(stages(plan)), verbose=verbose)
     assert wrapped.split() == piped.split()
     assert max(map(len, wrapped.splitlines())) <= 80 < max(map(len, piped.splitlines()))
 
@@ -201,5 +214,5 @@ def test_show_prints_only_the_scripts_that_a_node_can_load() -> None:
 
     worker = printed("w2")
     assert {"helper.sh", "actions/prepare-kubelet.sh", "lib/action.sh", "lib/include.sh"} <= worker
-    assert not [path for path in worker if path.startswith(("lib/repair", "lib/containerd-guard", "lib/trial-"))]
-    assert {"lib/trial-components.sh", "actions/apt-install-kubelet.sh"} <= printed("cp1")
+    assert not [path for path in worker if path.startswith(("lib/repair", "lib/containerd-guard", "lib/trial-relay"))]
+    assert {"lib/trial-relay.sh", "actions/apt-install-kubelet.sh"} <= printed("cp1")

@@ -24,7 +24,7 @@ def show(text, form):
 
 def first_screen(text, form):
     """Everything before the steps."""
-    return show(text, form).partition("<details>" if form == "markdown" else "\nSteps (")[0]
+    return show(text, form).partition("<details>" if form == "markdown" else "\nStages (")[0]
 
 
 @pytest.mark.slow

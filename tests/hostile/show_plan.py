@@ -20,4 +20,5 @@ def show_plan(data: bytes) -> str:
         if not refusal.message.replace("\n", "").isprintable():
             raise AssertionError(f"the refusal contains control characters: {refusal.message!r}") from refusal
         return ""
-    return review_text(review(plan, data), list(stages(plan)))
+    screen, details = review(plan, data), list(stages(plan))
+    return "\n".join(review_text(screen, details, verbose=verbose) for verbose in (False, True))

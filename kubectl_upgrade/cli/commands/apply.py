@@ -118,7 +118,7 @@ def apply(
     max_failures: MaxFailures = None,
     progress: ProgressFlag = ProgressForm.AUTO,
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="Show the output of the scripts, and the times of each node.")
+        bool, typer.Option("--verbose", help="Show every step, the output of its script, and the times of each node.")
     ] = False,
 ) -> None:
     """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.

@@ -250,7 +250,7 @@ def _stage(name: str, what: str) -> Iterator[str]:
     yield ""
     yield from _paragraph("  ", what)
     yield ""
-    yield from _pair("steps", "`show PLAN` lists the steps for each node")
+    yield from _pair("steps", "`show PLAN --verbose` lists the steps for each node")
 
 
 def _head(name: str, kind: str, what: str, why: str) -> Iterator[str]:

@@ -112,7 +112,7 @@ def advice_for_missed(model: ModelCluster, words: str) -> str:
     """Why a fault has not fired in the finished rehearsal, and one that would."""
     fault = parse_faults([words])[0]
     if fault.kind == "hook-fails" or fault.call:
-        return "remove some of its conditions; `kubectl upgrade-cp show PLAN` lists the steps and hooks of each node"
+        return "remove some of its conditions; `kubectl upgrade-cp show PLAN --verbose` lists the steps and hooks"
     if fault.kind in AT_EVICTIONS:
         return "it fires when a drain evicts an application's pod; use a plan that drains workers, or a lower nth="
     return _advice_from_actions(model, fault)
@@ -121,7 +121,8 @@ def advice_for_missed(model: ModelCluster, words: str) -> str:
 def _advice_from_actions(model: ModelCluster, fault: Fault) -> str:
     ran = [record for record in model.trace if fault.node in {"", record.node}]
     if not ran:
-        return f"this plan runs nothing on {fault.node or 'any node'}; `kubectl upgrade-cp show PLAN` lists its nodes"
+        where = fault.node or "any node"
+        return f"this plan runs nothing on {where}; `kubectl upgrade-cp show PLAN --verbose` lists its nodes"
     longest = max(ran, key=lambda record: record.duration)
     place = f"node={longest.node},action={longest.action}"
     if fault.kind == "node-stays-away":

@@ -1,4 +1,4 @@
-"""`show`: print a plan for review: one screen of summary, then what runs on each node."""
+"""`show`: print a plan for review: one screen of summary, then its stages."""
 
 import sys
 from collections.abc import Iterable, Iterator
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 _STEPS = (
     "Steps (`explain STEP` describes each one, --node NODE lists what they change, and --text prints their scripts):"
 )
+_STAGES = "Stages (--verbose lists their steps, and the notes of the checks):"
 
 
 class Output(Enum):
@@ -58,6 +59,9 @@ def show(
         bool,
         typer.Option("--text", help="Also print the scripts that run on the nodes, their arguments, and your hooks."),
     ] = False,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="Also print the steps of each stage, and the notes of the checks.")
+    ] = False,
     max_bytes: Annotated[
         int | None,
         typer.Option(
@@ -85,8 +89,8 @@ def show(
 ) -> None:
     """Print a plan for review. Does not contact the cluster.
 
-    The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. The
-    steps of each node follow.
+    The first screen has the warnings, a summary, and every difference from the plan that `plan` writes by default. One
+    line for each stage follows. --verbose, --node, --text and the other formats list the steps.
 
     For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names and size
     are then reviewed as one group, and one digest covers all plans.
@@ -104,12 +108,14 @@ def show(
     elif is_wave(file):
         if node:
             raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
-        _show_wave(file, output, hooks, max_bytes, text=text)
+        _show_wave(file, output, hooks, max_bytes, verbose=verbose or text, text=text)
     else:
-        _show_plan(file, output, hooks, max_bytes, node=node, text=text)
+        _show_plan(file, output, hooks, max_bytes, node=node, verbose=verbose or text or bool(node), text=text)
 
 
-def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, node: str, text: bool) -> None:
+def _show_plan(
+    file: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, node: str, verbose: bool, text: bool
+) -> None:
     from kubectl_upgrade.planfile.targets import node_targets
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.repair.plan_file import load_any
@@ -128,7 +134,7 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
         names = {target.name for target in node_targets(plan)}
         screen, details = review(plan, data), list(stages(plan, node))
     if node and node not in names:
-        raise UsageError(f"--node: the plan has no node {node}", fix="`show` without --node lists all nodes")
+        raise UsageError(f"--node: the plan has no node {node}", fix="`show --verbose` without --node lists all nodes")
     if output is Output.MARKDOWN:
         changes = () if isinstance(plan, RepairPlan) else node_changes(plan, node)
         path = SOME_PLAN if file == STDIN else str(file)
@@ -139,12 +145,14 @@ def _show_plan(file: Path, output: Output, hooks: Path | None, max_bytes: int | 
         own_hooks = () if isinstance(plan, RepairPlan) else _hooks(plan, hooks, text=text)
         listed = _changes(plan, node) if node and not isinstance(plan, RepairPlan) else ()
         # a single write, because a plan for 5,000 workers has many lines
-        typer.echo("\n".join([review_text(screen, details, scripts=text), *listed, *own_hooks]))
+        typer.echo("\n".join([review_text(screen, details, verbose=verbose, scripts=text), *listed, *own_hooks]))
     if text:
         _print_scripts([plan], node)
 
 
-def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, text: bool) -> None:
+def _show_wave(
+    directory: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, verbose: bool, text: bool
+) -> None:
     from kubectl_upgrade.cli.waves import show as waves
 
     wave, reviews = waves.review_wave(directory)
@@ -155,7 +163,8 @@ def _show_wave(directory: Path, output: Output, hooks: Path | None, max_bytes: i
     else:
         typer.echo("\n".join(waves.overview_text(wave, reviews)))
         for reviewed in reviews:
-            steps = review_text(replace(reviewed.screen, digest=wave.digest), reviewed.details, scripts=text)
+            screen = replace(reviewed.screen, digest=wave.digest)
+            steps = review_text(screen, reviewed.details, verbose=verbose, scripts=text)
             typer.echo(
                 "\n".join([*waves.members_text(reviewed), steps, *_hooks(reviewed.group.plan, hooks, text=text)])
             )
@@ -183,12 +192,20 @@ def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
         yield from hook_texts(plan, folder)
 
 
-def review_text(screen: Review, details: list[StageReview], *, scripts: bool = False) -> str:
+def review_text(screen: Review, details: list[StageReview], *, verbose: bool, scripts: bool = False) -> str:
     """The review for stdout. `scripts`: also name the script of each step, with its arguments."""
+    if not verbose:
+        screen = replace(screen, findings=[(text, nodes) for text, nodes in screen.findings if text.result != "info"])
     lines = list(first_screen(screen, sys.stdout))
     if details:
-        lines += ["", *wrap_text("", _STEPS, sys.stdout)]
-    return "\n".join([*lines, *(line for stage in details for line in _stage(stage, scripts=scripts))])
+        lines += ["", *wrap_text("", _STEPS if verbose else _STAGES, sys.stdout)]
+    width = max((len(stage.name) for stage in details), default=0)
+    for stage in details:
+        if verbose:
+            lines += _stage(stage, scripts=scripts)
+        else:
+            lines += wrap_text(f"  {stage.name:<{width}}  ", stage.summary, sys.stdout)
+    return "\n".join(lines)
 
 
 def first_screen(screen: Review, stream: TextIO) -> Iterator[str]:

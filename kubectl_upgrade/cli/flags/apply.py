@@ -80,7 +80,7 @@ class ApplyFlags:
         if unknown:
             raise UsageError(
                 f"--only: the plan has no worker {', '.join(unknown)}",
-                fix="`kubectl upgrade-cp show PLAN` lists its workers",
+                fix="`kubectl upgrade-cp show PLAN --verbose` lists its workers",
             )
         return Limits(pause_after=pause_after, only=only)
 

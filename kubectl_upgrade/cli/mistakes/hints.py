@@ -26,7 +26,9 @@ _COMMANDS = {
 _FLAGS = {
     ("--version",): "`--to` names the version to upgrade to",
     ("--auto-approve",): "`--yes` does not ask for confirmation",
-    ("--dry-run",): "`show PLAN` prints what would run on each node, `diff PLAN` prints changes in the cluster, "
+    (
+        "--dry-run",
+    ): "`show PLAN --verbose` prints what would run on each node, `diff PLAN` prints changes in the cluster, "
     "`rehearse PLAN` runs the plan on a simulated cluster",
     ("--resume", "--continue"): "`apply PLAN` continues a stopped run without any flag",
     ("--skip", "--skip-node", "--skip-nodes", "--skip-check", "--skip-checks", "--ignore-preflight-errors"): "`plan "

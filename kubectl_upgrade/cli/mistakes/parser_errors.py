@@ -69,5 +69,5 @@ def _fix(error: parser.UsageError, context: Any) -> str:
 
 def _instead_of_v(flag: str, context: Any) -> str:
     if flag == "-v" and "--verbose" in flags_of(context):
-        return "-v LEVEL prints API requests, as in kubectl; --verbose shows the output of scripts on the nodes"
+        return "-v LEVEL prints API requests, as in kubectl; --verbose shows every step"
     return ""
