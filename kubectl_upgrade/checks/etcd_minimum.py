@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.node_access import lacks_control_plane
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
@@ -52,7 +53,10 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     for minor, rule in rules:
         if stacked:
             applying = rule.for_members(facts.etcd_member_count)
-            yield from _members(facts, applying, minor, _planned_tag(applying, minor, context))
+            planned = _planned_tag(applying, minor, context)
+            if context.planning and isinstance(planned, Unknown) and lacks_control_plane(facts):
+                continue
+            yield from _members(facts, applying, minor, planned)
             if minor not in context.etcd_tags:
                 yield from _patch_left_out(facts, rule, applying, minor)
         else:

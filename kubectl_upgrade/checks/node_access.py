@@ -41,6 +41,11 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.BLOCKER, "was not probed over ssh", node=node.name, fix="give the Node an InternalIP")
 
 
+def lacks_control_plane(facts: Facts) -> bool:
+    """Whether nodes-reachable blocks on a control plane. What the planner leaves out for that reason is no finding."""
+    return any(isinstance(facts.hosts.get(node.name), Unknown) for node in facts.control_planes)
+
+
 _NODE_IP = (
     "set the machine's own address with --node-ip=ADDRESS in KUBELET_EXTRA_ARGS (/etc/default/kubelet or "
     "/etc/sysconfig/kubelet), then run `systemctl restart kubelet`"

@@ -1,6 +1,6 @@
 """Checks for other upgrades that are in progress, and for leftovers of earlier runs."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -36,34 +36,32 @@ def no_upgrade_in_process(facts: Facts, context: CheckContext) -> Iterator[Findi
     actions of every other run. An etcd tag or an emulated-version that a run has left in kubeadm-config cannot be
     waived either: it would apply to every later upgrade, and a plan would treat it as your own setting.
     """
-    fencing = {run for _, run in _fences(facts)}
+    # A run that has fenced a node is unfinished. That is the only finding about it, whatever else it has changed.
+    reported = {context.short_run_id, *(run for _, run in _fences(facts))}
     for node in facts.nodes:
-        for label, owner in _foreign(node, context.short_run_id):
-            if label == RUN_LABEL and node.labels[label] in fencing:
-                fix = _continue_or_abort(node.labels[label])
-            else:
-                fix = (
-                    "wait for that upgrade to finish; if it is no longer running, run `kubectl label node "
-                    f"{node.name} {label}-` or plan with --force. Two upgrades at once can cost etcd its quorum"
-                )
+        for label, owner in _foreign(node, reported):
+            fix = (
+                "wait for that upgrade to finish; if it is no longer running, run `kubectl label node "
+                f"{node.name} {label}-` or plan with --force. Two upgrades at once can cost etcd its quorum"
+            )
             yield Finding(Level.BLOCKER, _MARKED.format(owner=owner, label=label), node=node.name, fix=fix)
     yield from _fenced(facts, context.short_run_id)
-    yield from _etcd_pinned(facts, context.short_run_id)
-    yield from _emulating(facts, context.short_run_id)
+    yield from _etcd_pinned(facts, reported)
+    yield from _emulating(facts, reported)
 
 
 def mark_of_others(node: NodeObject, short_run_id: str) -> str | None:
     """Describe the label that another run or tool has set on this Node for an upgrade; None if there is none."""
-    for label, owner in _foreign(node, short_run_id):
+    for label, owner in _foreign(node, {short_run_id}):
         return _MARKED.format(owner=owner, label=label)
     return None
 
 
-def _foreign(node: NodeObject, short_run_id: str) -> Iterator[tuple[str, str]]:
+def _foreign(node: NodeObject, ignored_runs: Collection[str]) -> Iterator[tuple[str, str]]:
     """Labels of other upgrades, and who sets them."""
     for label in (RUN_LABEL, *KUBEONE_LABELS):
         value = node.labels.get(label)
-        if value is not None and not (label == RUN_LABEL and short_run_id and value == short_run_id):
+        if value is not None and not (label == RUN_LABEL and value and value in ignored_runs):
             yield label, f"run {value} of upgrade-cp" if label == RUN_LABEL else "KubeOne"
 
 
@@ -78,27 +76,22 @@ def _fenced(facts: Facts, short_run_id: str) -> Iterator[Finding]:
     for name, other in _fences(facts):
         if other != short_run_id:
             message = f"is fenced by run {other} of upgrade-cp"
-            yield Finding(Level.BLOCKER, message, node=name, fix=_continue_or_abort(other), waivable=False)
+            fix = (
+                "wait for that run to finish; if it has stopped, apply its plan again, or end it with "
+                f"`kubectl upgrade-cp abort --run {other} PLAN`"
+            )
+            yield Finding(Level.BLOCKER, message, node=name, fix=fix, waivable=False)
 
 
-def _continue_or_abort(short_run_id: str) -> str:
-    return (
-        "wait for that run to finish; if it has stopped, apply its plan again, or end it with "
-        f"`kubectl upgrade-cp abort --run {short_run_id} PLAN`"
-    )
-
-
-def _remove_mark(facts: Facts, short_run_id: str, revert: str, annotation: str) -> str:
-    """The fix for a setting that a run has left in kubeadm-config. Only a run that has ended needs manual edits."""
-    if any(run == short_run_id for _, run in _fences(facts)):
-        return _continue_or_abort(short_run_id)
+def _remove_mark(revert: str, annotation: str) -> str:
+    """The fix for a setting that a run has left in kubeadm-config, although it has no fence."""
     remove = f"kubectl -n kube-system annotate cm kubeadm-config {annotation}-"
     return f"if `kubectl upgrade-cp status` does not show that run, {revert}run `{remove}`"
 
 
-def _etcd_pinned(facts: Facts, short_run_id: str) -> Iterator[Finding]:
+def _etcd_pinned(facts: Facts, ignored_runs: Collection[str]) -> Iterator[Finding]:
     tag, pin = facts.kubeadm_config.etcd_image_tag, facts.kubeadm_config.etcd_pin
-    if pin.short_run_id in {"", short_run_id}:
+    if pin.short_run_id in {"", *ignored_runs}:
         return
     before = "remove the tag" if pin.before == "none" else f"set the tag back to {pin.before}"
     revert_tag = f"{before} (kubectl -n kube-system edit cm kubeadm-config), then " if tag == pin.set_to else ""
@@ -106,21 +99,21 @@ def _etcd_pinned(facts: Facts, short_run_id: str) -> Iterator[Finding]:
         Level.BLOCKER,
         f"etcd.local.imageTag in kubeadm-config is {tag}; run {pin.short_run_id} of upgrade-cp changed it from "
         f"{pin.before} to {pin.set_to} (annotation {ETCD_TAG_ANNOTATION})",
-        fix=_remove_mark(facts, pin.short_run_id, revert_tag, ETCD_TAG_ANNOTATION),
+        fix=_remove_mark(revert_tag, ETCD_TAG_ANNOTATION),
         waivable=False,
     )
 
 
-def _emulating(facts: Facts, short_run_id: str) -> Iterator[Finding]:
+def _emulating(facts: Facts, ignored_runs: Collection[str]) -> Iterator[Finding]:
     emulation = facts.kubeadm_config.emulation
-    if emulation.short_run_id in {"", short_run_id}:
+    if emulation.short_run_id in {"", *ignored_runs}:
         return
     revert = "remove emulated-version (kubectl -n kube-system edit cm kubeadm-config), then "
     yield Finding(
         Level.BLOCKER,
         f"run {emulation.short_run_id} of upgrade-cp has had the control planes emulate {emulation.line} since "
         f"{emulation.since} (annotation {EMULATION_ANNOTATION} on kubeadm-config)",
-        fix=_remove_mark(facts, emulation.short_run_id, revert, EMULATION_ANNOTATION),
+        fix=_remove_mark(revert, EMULATION_ANNOTATION),
         waivable=False,
     )
 

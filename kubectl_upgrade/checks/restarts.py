@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
+from kubectl_upgrade.checks.node_access import lacks_control_plane
 from kubectl_upgrade.model.apiserver import ConnectionHold
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.kubeadm_config import AddOns
@@ -26,7 +27,7 @@ def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     kubelet will connect only to the new API server on its own node, and never to an older one. Otherwise the plan uses
     kubeadm's standard procedure.
     """
-    if not context.one_restart or not context.restarts_control_planes:
+    if not context.one_restart or not context.restarts_control_planes or lacks_control_plane(facts):
         return
     versions = (*context.intermediate_versions, context.target)
     for obstacle, hops in _one_restart_obstacles(facts, versions).items():
@@ -60,7 +61,7 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
     NotReady. A plan avoids this by temporarily pointing these kubelets at the cluster's endpoint. If that is not
     possible, the upgrade still works but takes longer.
     """
-    if context.same_version or not context.restarts_control_planes:
+    if context.same_version or not context.restarts_control_planes or lacks_control_plane(facts):
         return
     if context.one_restart and not _one_restart_obstacles(facts, (*context.intermediate_versions, context.target)):
         return  # kubeadm replaces nothing

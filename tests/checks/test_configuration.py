@@ -195,10 +195,11 @@ def test_no_finding_where_the_endpoint_is_not_needed() -> None:
 
 
 def test_an_unknown_endpoint_is_reported() -> None:
-    facts = sample_facts()
-    facts = replace(facts, hosts={**facts.hosts, "cp2": Unknown("timed out")})
-    (found,) = messages_of(with_host(facts, "cp3", endpoint=Unknown("no admin.conf")), "kubelets-via-endpoint")
-    golden.check(found, "cp2")
+    facts = with_host(sample_facts(), "cp3", endpoint=Unknown("no admin.conf"))
+    (found,) = messages_of(facts, "kubelets-via-endpoint")
+    golden.check(found, "cp3")
+    facts = replace(sample_facts(), hosts={**sample_facts().hosts, "cp2": Unknown("timed out")})
+    assert messages_of(facts, "kubelets-via-endpoint") == []  # nodes-reachable reports it
     assert not may_use_endpoint(facts)
 
 

@@ -21,7 +21,7 @@ from kubectl_upgrade.cli.flags.planning import (
     WaiveUntil,
 )
 from kubectl_upgrade.cli.policy.choices import Choices, choices_from
-from kubectl_upgrade.cli.terminal.findings import print_check_results, result_data
+from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results, result_data
 from kubectl_upgrade.cli.terminal.output import as_text, notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api
@@ -90,7 +90,6 @@ def check(
             return
         world = connection.world()
         checked = wait_for(world, checked_upgrade(world, chosen))
-        from kubectl_upgrade.checks import blockers
         from kubectl_upgrade.cli.usable_plan import try_planning
 
         print_choices(checked)
@@ -100,7 +99,7 @@ def check(
             sys.stdout.write(format_results(checked, output))
         if policy:
             try_planning(checked)
-    blocking = len(blockers(checked.check_results))
+    blocking = count_blockers(checked.check_results)
     subject = "the maintenance" if chosen.options.same_version else f"the upgrade to {checked.target}"
     if blocking:
         raise PreflightError(

@@ -17,7 +17,7 @@ from kubectl_upgrade.cli.open_runs import check_open_run
 from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
 from kubectl_upgrade.cli.plan_origin import origin_of
 from kubectl_upgrade.cli.policy.choices import Choices, choices_from
-from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import PreflightError
@@ -101,7 +101,7 @@ def plan(
     origin = origin_of(invocation, PlanFlags, policy=policy[0] if policy else None)
     last_run = asyncio.run(world.state.last_run(made.cluster.uid))
     expected = estimate_beside_review(made, pace_of(checked.facts, timed=False), last_run)
-    stops = len(blockers(checked.check_results))
+    stops = count_blockers(checked.check_results)
     write_plan(made, output, origin=origin, blockers=stops, expected=expected)
     print_hooks(made, checked.options.hooks)
     if chosen.options.hooks is None:  # without --no-hooks

@@ -20,7 +20,7 @@ from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.open_runs import check_open_run
 from kubectl_upgrade.cli.plan_file import load_plan, output_file
 from kubectl_upgrade.cli.plan_origin import origin_of
-from kubectl_upgrade.cli.terminal.findings import print_check_results
+from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import PreflightError, UpgradeError, UsageError
@@ -107,7 +107,7 @@ def rollback(
     print_check_results(planned.check_results)
     notify(planned.undoes())
     origin = origin_of(invocation, RollbackWorkerFlags, _CHOICES)
-    stops = len(blockers(planned.check_results))
+    stops = count_blockers(planned.check_results)
     if not stops:
         require_usable_choices(planned.plan)
     write_plan(planned.plan, output, "rollback", origin=origin, blockers=stops)

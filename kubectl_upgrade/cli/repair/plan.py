@@ -67,7 +67,7 @@ def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, fi
     write_text(write_repair(plan), file)
     if plan.blockers:
         raise PreflightError(
-            f"{several(len(plan.blockers), 'blocker')} (see above), so the plan has no steps",
+            f"{several(len(grouped_findings(plan.blockers)), 'blocker')} (see above), so the plan has no steps",
             fix="do what each one says, then plan again",
         )
     if plan.stages:

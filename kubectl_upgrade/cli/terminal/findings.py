@@ -27,18 +27,27 @@ _INDENT = max(len(mark) for mark, _ in MARKS.values()) + 2
 
 def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | None = None) -> None:
     """Print the findings, and count the checks that passed. The stream is stderr if none is given."""
-    from kubectl_upgrade.report.review import FindingText, with_their_nodes
-
-    findings = ((result.result, result.check, result.finding) for result in check_results if result.finding is not None)
-    grouped = with_their_nodes(
-        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in findings
-    )
+    grouped = _grouped(check_results)
     passed = sum(result.result == "pass" for result in check_results)
     stream = stream or sys.stderr
     # a terminal shows the end of the output; a file or a pager shows its beginning
     for line in finding_lines(grouped, several(passed, "check") if passed else "", stream, worst_last=stream.isatty()):
         print(line, file=stream)
     stream.flush()
+
+
+def count_blockers(check_results: Sequence[CheckResult]) -> int:
+    """As many as are printed: a finding that several nodes share counts once."""
+    return sum(finding.result == "blocker" for finding, _ in _grouped(check_results))
+
+
+def _grouped(check_results: Sequence[CheckResult]) -> list[tuple[FindingText, list[str]]]:
+    from kubectl_upgrade.report.review import FindingText, with_their_nodes
+
+    findings = ((result.result, result.check, result.finding) for result in check_results if result.finding is not None)
+    return with_their_nodes(
+        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in findings
+    )
 
 
 def result_data(check_result: CheckResult) -> dict[str, Any]:
@@ -80,13 +89,15 @@ def _joined(findings: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple
         else:
             known.append((finding, nodes))
     yield from known
+    lines: dict[FindingText, list[str]] = {}
     for (message, *nodes), same in unknown.items():
         cause = message.partition(": ")[2]
         causes = (
             finding.check for finding, on in known if cause and cause in finding.message and set(nodes) <= set(on)
         )
         first = next((same[0]._replace(message=f"not checked, see {check}", fix="") for check in causes), same[0])
-        yield first._replace(check=some_of([finding.check for finding in same])), nodes
+        lines.setdefault(first._replace(check=some_of([finding.check for finding in same])), []).extend(nodes)
+    yield from lines.items()
 
 
 def _text(finding: FindingText, nodes: Sequence[str]) -> str:
