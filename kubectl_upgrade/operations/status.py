@@ -26,6 +26,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
+from kubectl_upgrade.operations.down_now import DownNow, DownWorkloads
 from kubectl_upgrade.operations.status_answer import Answer, Evidence, answer_of
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
@@ -95,6 +96,8 @@ class Status:
     """the answer's advice in one line"""
     versions: tuple[NodeVersions, ...] = ()
     """of all nodes; empty if the API server is down"""
+    down: tuple[DownNow, ...] | None = None
+    """None without a run, before its first change, and if that cannot be determined"""
     first_step: FirstStep | None = None
     """set while an upgrade in two steps waits for its second one"""
     campaign: str = ""
@@ -123,6 +126,7 @@ class ShownNodes:
 
     cluster: dict[str, NodeObject] = field(default_factory=dict)
     """every Node, as it was last read"""
+    workloads: DownWorkloads = field(default_factory=DownWorkloads)
     _names: frozenset[str] = frozenset()
     _listed_at: float = -inf
 
@@ -190,7 +194,8 @@ async def status_of(world: World, plan: Plan | None = None, shown: ShownNodes | 
         return status
     plan = plan or evidence.plan
     planned = planned_versions(plan, {}) if plan and held and not held.ending else {}
-    return replace(status, versions=node_versions(shown.cluster.values(), pods, planned))
+    down = await shown.workloads.read(world, run, journal) if held else None
+    return replace(status, versions=node_versions(shown.cluster.values(), pods, planned), down=down)
 
 
 async def status_from_fences(world: World, machines: Sequence[Machine], file: str = "") -> Status:

@@ -2,15 +2,21 @@
 
 import asyncio
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
+from hashlib import sha256
+from math import inf
 
 import pytest
 
 from bench.api_load import cluster_of_teams
+from kubectl_upgrade.cli.commands import status
 from kubectl_upgrade.cli.terminal.output import error_lines
 from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.engine.gates.outage_store import decode_outages, encode_outages
 from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.errors import StoppedError
+from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_markdown import markdown_of
@@ -22,6 +28,7 @@ from tests.support.drains import options
 from tests.support.health_gate import pods_of, stop
 from tests.support.operator import Operator, when_step_begins, when_step_ends
 from tests.support.outages import (
+    add_virtual_machine,
     date_conditions,
     lose_readiness,
     measuring_outages,
@@ -32,9 +39,10 @@ from tests.support.outages import (
     stored_report,
 )
 from tests.support.output import lines_with
-from tests.support.workloads import add_job, add_stateful_set, pinned
+from tests.support.workloads import add_job, add_pod, add_stateful_set, pinned, succeed_after
 
 PATCH = "v1.34.5"
+WORKFLOW, RUNNER = ("argoproj.io/v1alpha1", "Workflow"), ("actions.github.com/v1alpha1", "EphemeralRunner")
 # for each period: a drain polls every second, and timestamps are rounded down to seconds
 TOLERANCE = 2.25
 
@@ -105,6 +113,111 @@ async def test_a_terminating_pod_serves_nobody_although_it_stays_ready():
     measured, _ = await upgrade(operator)
     assert measured["shop/db"] > 25 + 20
     assert_agrees(operator, measured, "shop/db", "shop/solo")
+
+
+async def test_an_evicted_single_replica_is_named_however_quickly_it_is_back():
+    model = sample(1, 2, pods_per_worker=0)
+    harm.deploy(model, "solo", "w1")
+    date_conditions(model)
+    start, run_pod = model.workloads.start, model.workloads.run_pod
+
+    def start_quickly(*args, **fields):
+        pod = start(*args, **fields)
+        model.later(0.3, lambda: run_pod(pod))
+        return pod
+
+    model.workloads.start, model.workloads.run_pod = start_quickly, lambda _: None
+    operator = Operator(model)
+    measured, _ = await upgrade(operator)
+    assert measured["shop/solo"] < 1
+    assert_agrees(operator, measured, "shop/solo")
+
+
+async def test_a_virtual_machine_is_in_the_review_and_in_the_result():
+    operator = Operator(sample(1, 2, pods_per_worker=0))
+    add_virtual_machine(operator.model, "billing", "w1")
+    assert (await operator.plan(options=options())).applications.down == ("shop/billing",)
+    measured, lines = await upgrade(operator)
+    assert_agrees(operator, measured, "shop/billing")
+    golden.check(lines, "shop/billing")
+
+
+async def test_an_operators_pod_that_finishes_by_itself_and_an_evicted_runner_are_no_outages():
+    operator = Operator(sample(1, 2, pods_per_worker=0))
+    workflow = add_pod(operator.model, "workflow", "w2", owner=WORKFLOW, restartPolicy="Never")
+    add_pod(operator.model, "runner", "w1", owner=RUNNER, restartPolicy="Never")
+    assert (await operator.plan(options=options())).applications.restart == ("shop/workflow",)
+    when_step_ends(operator, "w1", "drain-node", lambda: succeed_after(operator.model, workflow, 0))
+    await upgrade(operator)
+    assert (reported_outages(operator), report_data(operator)["comparison"]["worse"]) == ({}, [])
+
+
+async def test_a_virtual_machine_that_stays_off_is_worse_than_before():
+    operator = Operator(sample(1, 2, pods_per_worker=0))
+    add_virtual_machine(operator.model, "billing", "w1", restart_seconds=None)
+    measured, lines = await upgrade(operator)
+    assert_agrees(operator, measured, "shop/billing")
+    assert [problem["name"] for problem in report_data(operator)["comparison"]["worse"]] == ["shop/billing"]
+    golden.check(lines, "shop/billing")
+
+
+BETWEEN_APPLIES = {
+    "it is still not Ready": lambda model, pod: lose_readiness(model, pod, 200),
+    "its container has restarted": lambda model, pod: restart_container(model, pod, 40),
+    "it was deleted": lambda model, pod: model.workloads.end(pod),
+}
+
+
+@pytest.mark.parametrize("is_taken_over", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("failure", BETWEEN_APPLIES)
+async def test_an_outage_between_two_applies_is_dated_by_the_pod(failure, is_taken_over):
+    operator = site()
+    model, plan = operator.model, await operator.plan(PATCH, options())
+    async with measuring_outages(model) as measured:
+        with pytest.raises(StoppedError):
+            await replace(operator, limits=Limits(only=frozenset({"w1"}))).apply(plan)
+        await asyncio.sleep(100)
+        BETWEEN_APPLIES[failure](model, pods_of(model, "solo")[0])
+        await asyncio.sleep(150)
+        operator = operator.successor() if is_taken_over else operator
+        await operator.go_on(plan)
+    assert_agrees(operator, measured, "shop/solo")
+
+
+async def test_status_names_what_is_down_now_on_every_machine():
+    operator = site()
+    model = operator.model
+    add_virtual_machine(model, "billing", "w1")
+    kill = Fault(kind="client-kill", call="nodes.start", node="w1", action="replace-kubelet")
+    await operator.plan_and_crash(kill, await operator.plan(options=options()))
+    await asyncio.sleep(100)
+    for pod in pods_of(model, "cart"):
+        set_ready(model, pod, ready=False)
+    failed_at = operator.world().clock.now()
+    await asyncio.sleep(100)
+    for person in (operator, operator.successor()):
+        report = await status_of(person.world())
+        since = {down.name: datetime.fromisoformat(down.since) for down in report.down}
+        assert sorted(since) == ["shop/billing", "shop/cart", "shop/db"]
+        assert abs(since["shop/cart"] - failed_at) < timedelta(seconds=2)
+        assert lines_with("\n".join(status.lines(report)), *since)
+
+
+def test_the_lease_gets_the_worst_outages_that_fit():
+    names = [f"shop/{sha256(bytes(number)).hexdigest()}" for number in range(2000)]
+    outages = {("Deployment", name): [(1000.0, 1001.0 + number)] for number, name in enumerate(names)}
+    outages["StatefulSet", "shop/db"] = [(2000.0, inf)]
+    text = encode_outages(Downtime(outages), 4000, api_ahead=30)
+    shared = decode_outages(text, api_ahead=20)
+    assert len(text) < 256 * 1024 - 250_000 - 1000
+    assert (shared.watched_until, shared.outages["StatefulSet", "shop/db"]) == (4010, [(2010, inf)])
+    assert ("Deployment", names[-1]) in shared.outages
+
+
+@pytest.mark.parametrize(("name", "since"), [("../secrets?/web", 1), ("shop/web", 1e300)])
+def test_unusable_outages_in_the_lease_are_ignored(name, since):
+    text = encode_outages(Downtime({("Deployment", name): [(since, inf)]}), 4000, api_ahead=0)
+    assert decode_outages(text, 0).outages == decode_outages(text[:-9], 0).outages == {}
 
 
 @dataclass
@@ -300,3 +413,16 @@ async def test_many_workloads_on_workers_that_are_drained_together(replicas):
     measured, _ = await upgrade(operator, max_unavailable="3")
     single = [f"team{number % 3}/app{number}" for number in range(32) if replicas == 1]
     assert_agrees(operator, measured, *single)
+
+
+@pytest.mark.parametrize("is_taken_over", [False, True])
+async def test_a_waived_pod_without_a_controller_is_named_although_the_client_was_killed(is_taken_over):
+    operator = Operator(sample(1, 2, pods_per_worker=0))
+    add_pod(operator.model, "debug", "w1")
+    plan = await operator.plan(options=options(may_lose=("shop/debug",)))
+    kill = Fault(kind="client-kill", path="/api/v1/namespaces/shop/pods/debug/eviction", moment="after")
+    await operator.plan_and_crash(kill, plan)
+    await asyncio.sleep(60)
+    operator = operator.successor() if is_taken_over else operator
+    await operator.go_on(plan)
+    assert [problem["name"] for problem in report_data(operator)["comparison"]["worse"]] == ["shop/debug"]

@@ -4,14 +4,16 @@ import asyncio
 
 import pytest
 
+from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.apps import App, restart_forever
 from tests.support.drains import options, small
 from tests.support.health_gate import finish, pods_of
-from tests.support.operator import when_step_ends
+from tests.support.operator import Operator, when_step_ends
 from tests.support.outages import report_data, restart_container, stored_report
 from tests.support.output import lines_with
 from tests.support.workloads import add_job, add_stateful_set
@@ -36,6 +38,15 @@ async def test_it_says_so_if_only_kubeadm_has_replaced_pods(operator):
     assert proxy not in pods_of(operator.model, "kube-proxy")
     assert report_data(operator)["undrained"] == {"nodes": ["cp1", "w1", "w2"], "pods": []}
     golden.check(lines, "cp1, w1, w2")
+
+
+async def test_a_rollback_that_returns_to_drained_nodes_for_etcd_does_not_call_them_undrained():
+    operator = Operator(sample(3, 1, "v1.33.4", pods_per_worker=0))
+    await operator.apply(await operator.plan("v1.34.3", options()))
+    plan = (await plan_rollback(operator.world(), options())).plan
+    assert any(stage.changes_kubelet_undrained for stage in plan.hops[0].stages)
+    lines = await finish(operator, plan)
+    assert (report_data(operator)["undrained"], lines_with(lines, "drain")) == (None, [])
 
 
 async def test_restarted_replaced_and_removed_pods_are_named(operator):

@@ -9,6 +9,7 @@ from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.api_paths import PODS
 from tests.support.apps import timestamp
+from tests.support.workloads import add_replica, pinned, was_evicted
 
 _TICK = 0.25
 
@@ -56,6 +57,28 @@ def restart_container(model, pod, seconds):
 def lose_readiness(model, pod, seconds):
     set_ready(model, pod, ready=False)
     model.later(seconds, lambda: set_ready(model, pod, ready=True))
+
+
+def add_virtual_machine(model, name, node, *, restart_seconds=20):
+    """A KubeVirt machine that cannot leave its node. After an eviction, it starts again once the node is uncordoned."""
+    pods = []
+
+    def start():
+        owner, launcher = ("kubevirt.io/v1", "VirtualMachineInstance"), f"virt-launcher-{name}-{len(pods)}"
+        pods.append(add_replica(model, name, launcher, node, owner=owner, restartPolicy="Never", **pinned(node)))
+        pods[-1]["metadata"]["creationTimestamp"] = timestamp(model)
+        set_ready(model, pods[-1], ready=True)
+
+    async def control():
+        while True:
+            await asyncio.sleep(1)
+            if was_evicted(pods[-1]) and not model.node_object(model.nodes[node])["spec"].get("unschedulable"):
+                await asyncio.sleep(restart_seconds)
+                start()
+
+    start()
+    if restart_seconds is not None:
+        model.spawn(control())
 
 
 @asynccontextmanager

@@ -111,6 +111,10 @@ def _answer_lines(report: Status) -> Iterator[str]:
         yield f"{answer.nodes_done} of {several(answer.nodes_planned, 'node')} done."
     elif report.run and answer.nodes_planned is None:
         yield "It is not known how many nodes are done."
+    if report.down:
+        yield f"Down now: {some_of([f'{down.name} (since {down.since})' for down in report.down])}."
+    elif report.down is None and (answer.nodes_done or any(node.working for node in report.nodes)):
+        yield "It is not known whether workloads are down."
     busy = [node.name for node in report.nodes if node.state == "running"]
     if busy and answer.state != "running":
         yield f"A step is still running on {some_of(busy)}, and continues without a client."

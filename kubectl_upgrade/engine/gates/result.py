@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
 from kubectl_upgrade.engine.gates.changed_images import record_changed_images
+from kubectl_upgrade.engine.gates.downtime import follow_readiness
 from kubectl_upgrade.engine.gates.kubelet_access import ignored_kubelet_access
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
@@ -14,6 +15,7 @@ from kubectl_upgrade.workloads.comparison import compare
 from kubectl_upgrade.workloads.health import POD, Baseline
 from kubectl_upgrade.workloads.left_down import left_down
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
+from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 
 _PAUSE_SECONDS = 5
 
@@ -44,12 +46,22 @@ async def record_comparison(
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
     # the operator has accepted these, so they come last
     accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
-    result = replace(result, worse=(*result.worse, *accepted), unread=(*result.unread, *stale))
+    result = replace(
+        result, worse=(*result.worse, *_not_replaced(run, baseline, result), *accepted), unread=(*result.unread, *stale)
+    )
     result = replace(result, left_down=left_down(before, after, baseline))
     stored = [excuse.as_stored() for excuse in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())
     )
+
+
+def _not_replaced(run: Run, baseline: Baseline, result: Comparison) -> Iterator[Problem]:
+    """Evicted virtual machines and the like that are still off. In a snapshot, they look as if they had finished."""
+    named = {problem.subject for problem in (*result.worse, *result.starting)}
+    for workload in sorted(run.health.readiness.down if run.health.readiness else ()):
+        if workload not in baseline.entries and workload.kind not in OWNER_RESOURCES and str(workload) not in named:
+            yield Problem(*workload, "has not been seen Ready since its pod was evicted")
 
 
 def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Problem]:
@@ -64,4 +76,5 @@ def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Pro
 async def ensure_comparison(run: Run) -> None:
     """Repeat the comparison in a client that takes a run over during its cleanup, while the baseline still exists."""
     if run.history.health is None and (baseline := await baseline_store.load(run)):
+        await follow_readiness(run, baseline)
         await record_comparison(run, baseline, baseline.excuses)
