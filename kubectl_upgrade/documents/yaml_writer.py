@@ -79,6 +79,8 @@ def _text(text: str) -> str:
 
 
 def _quoted(text: str) -> str:
+    if text.isascii() and text.isprintable():  # the same result, a hundred times faster
+        return json.dumps(text)
     written = safe_dump(text, default_style='"', allow_unicode=True, width=inf).removesuffix("\n")
     return _ESCAPED.sub(lambda match: chr(int(match[1], 16)) if match[1] else match[0], written)
 

@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from hashlib import sha256
 
+from kubectl_upgrade.engine.handlers.inspections import inspect
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
@@ -19,12 +20,13 @@ from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import document_of
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.drift import leads_of, require_same_diagnosis
+from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.outcome import has_uncovered_etcd_fault
 from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan
 from kubectl_upgrade.repair.plan_file import repair_plan, write_repair
 from kubectl_upgrade.repair.run import RepairRun
 from kubectl_upgrade.repair.stages import Stages
-from kubectl_upgrade.repair.steps import LAST_STEP, Call, action_of
+from kubectl_upgrade.repair.steps import LAST_STEP, RENEWING_STEPS, Call, action_of
 from kubectl_upgrade.world import World
 
 
@@ -170,12 +172,20 @@ async def _execute(run: RepairRun, leads: Leads, *, diagnosed: bool) -> dict[str
 
 
 async def _run_stages(run: RepairRun, leads: Leads) -> None:
+    await _inspect_certificates(run)
     try:
         await Stages(run).run_all()
     except StepError:
         if not await has_uncovered_etcd_fault(run.world, run.plan, leads):
             raise
         run.note("the certificates are renewed, but etcd has another fault")
+    await _inspect_certificates(run)
+
+
+async def _inspect_certificates(run: RepairRun) -> None:
+    stages = (stage for stage in run.plan.stages if RENEWING_STEPS.intersection(stage.steps))
+    names = dict.fromkeys(name for stage in stages for name in targets_of(run.plan, stage, ""))
+    await inspect(run.world.nodes, run.history, [run.plan.nodes[name].machine for name in names], is_repair=True)
 
 
 async def _test_writes(run: RepairRun) -> None:

@@ -118,6 +118,7 @@ STEPS: Mapping[str, RepairStep] = {
         "create and delete a Lease through the node's API server", lambda call: (call.node,), changes=False
     ),
 }
+RENEWING_STEPS = frozenset({"renew-expired-certificates", "renew-kubelet-certificate"})
 
 
 def action_of(step: str, call: Call) -> Action:

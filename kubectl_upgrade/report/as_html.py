@@ -2,34 +2,44 @@
 
 from base64 import b64encode
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
+from heapq import nlargest
 from importlib import resources
 from xml.etree.ElementTree import Element
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
 from kubectl_upgrade.model.text import duration, several
-from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.report.availability import longest_gap, not_measured
 from kubectl_upgrade.report.differences import ABOUT, notes, title
 from kubectl_upgrade.report.elements import document, tag
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 from kubectl_upgrade.report.run_summary import (
+    CHANGES_TITLE,
+    IMPACT_TITLE,
+    NODE_TIME_COLUMNS,
     REHEARSAL,
+    UNFOLDED_NODES,
+    change_sections,
     describe_start,
     format_time,
     has_not_ended,
     headline,
     how_apply_ended,
+    impact_sections,
     interruptions,
     needing_attention,
+    node_times,
     record_lines,
+    total_time,
     working_seconds,
 )
 from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
-from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
+from kubectl_upgrade.report.times import TIMES_TITLE, NodeTimes
 
+_DETAILED_TARGETS = 200
 _NOT_ENDED = " shows whether this run is still in progress. If it is not, run apply again to continue where it stopped."
 
 
@@ -48,7 +58,8 @@ def html_of(report: RunReport) -> str:
         tag("title", f"{cluster.name}: {' to '.join(map(str, report.plan.version_path))}"),
         _style(style),
     )
-    top = _rehearsal(report), _header(report), _figures(report), _trouble(report), _workloads(report)
+    outcome = _statements(CHANGES_TITLE, change_sections(report)), _statements(IMPACT_TITLE, impact_sections(report))
+    top = _rehearsal(report), _header(report), _figures(report), *outcome, _trouble(report)
     body = tag(
         "body",
         tag("main", *top, *_sections(report)),
@@ -87,17 +98,20 @@ def _figures(report: RunReport) -> Element:
     figures = (
         ("Run time", duration(report.seconds), _span(report)),
         ("Nodes done", f"{done} of {planned}", nodes),
-        ("API", api_availability(report), _requests(report)),
+        ("API requests", *_api(report)),
         ("Interruptions", str(len(left)) if left else "none", _kinds(report, left)),
     )
     cells = ((tag("dt", name), tag("dd", value), tag("dd", more, class_="quiet")) for name, value, more in figures)
     return tag("dl", *(tag("div", *cell) for cell in cells), class_="figures")
 
 
-def _requests(report: RunReport) -> str:
-    requests, failed = (sum(getattr(figures, what) for figures in report.measured) for what in ("requests", "failed"))
-    counts = f"{requests} requests, {failed} failed" if report.measured else ""
-    return "; ".join(filter(None, (counts, missing_figures(report))))
+def _api(report: RunReport) -> tuple[str, str]:
+    figures = report.availability.values()
+    if not figures:
+        return "not measured", ""
+    failed, requests = sum(seen.failed for seen in figures), sum(seen.requests for seen in figures)
+    details = longest_gap(figures), not_measured(report.unmeasured)
+    return f"{failed} of {requests} failed", "; ".join(filter(None, details))
 
 
 def _kinds(report: RunReport, left: list[Apply]) -> str:
@@ -122,7 +136,7 @@ def _trouble(report: RunReport) -> Element | None:
     parts = [tag("ul", *items)] if items else []
     if has_not_ended(report):
         parts.append(tag("p", tag("code", "kubectl upgrade-cp status"), _NOT_ENDED))
-    elif report.applies and report.applies[-1].how in {"failed", "stopped"}:
+    elif report.state != "ended elsewhere" and report.applies and report.applies[-1].how in {"failed", "stopped"}:
         last = report.applies[-1]
         already_shown = any(last.message == target.why for target in targets)
         parts += [
@@ -131,14 +145,12 @@ def _trouble(report: RunReport) -> Element | None:
     return tag("section", tag("h2", "Needs attention"), *parts, class_="trouble") if parts else None
 
 
-def _workloads(report: RunReport) -> Element | None:
-    """What has happened to workloads, and the comparison with the cluster before the run."""
-    if not (report.health or report.workload_sections):
-        return None
-    details = []
-    for heading, lines in report.workload_sections.items():
-        details += [tag("h3", heading), tag("ul", *(tag("li", line) for line in lines))]
-    return tag("section", tag("h2", "Workloads"), tag("p", report.health) if report.health else None, *details)
+def _statements(heading: str, sections: Mapping[str, Sequence[str]]) -> Element:
+    rows = [
+        (tag("th", name, scope="row"), tag("td", *(tag("p", line) for line in lines)))
+        for name, lines in sections.items()
+    ]
+    return tag("section", tag("h2", heading), _table(("", ""), rows), class_="record")
 
 
 def _problem(target: TargetReport) -> Element:
@@ -154,32 +166,58 @@ def _fix(text: str) -> Element | None:
 
 
 def _sections(report: RunReport) -> Iterator[Element]:
+    detailed = _detailed_targets(report)
     if report.applies:
         legend = (tag("li", tag("i", class_=f"key {kind}"), words) for kind, words in LEGEND)
         yield tag(
             "section",
             tag("h2", "Timeline"),
             tag("ul", *legend, class_="legend"),
-            *timeline(report),
+            *timeline(report, detailed),
+            _left_out(report, detailed),
             tag("p", NOTES, class_="quiet small"),
         )
     pairs = ((tag("th", name, scope="row"), tag("td", text)) for name, text in record_lines(report))
     yield tag("section", tag("h2", "Audit record"), _table(("", ""), list(pairs)), class_="record")
     if rows := node_rows(report):
         lists = (_packages(names, updates) for names, updates in packages(report))
-        yield tag("section", tag("h2", "Operating system"), _plain_table(NODE_COLUMNS, rows), *lists, class_="every")
-    if report.differences:
-        yield _differences(report.differences)
+        nodes = _node_table(_plain_table(NODE_COLUMNS, rows), len(rows))
+        yield tag("section", tag("h2", "Operating system"), nodes, *lists, class_="every")
     yield tag("section", tag("h2", "Stages"), _stages(report), class_="stages")
-    if report.times:
-        yield tag("section", tag("h2", TIMES_TITLE), _times(report))
+    yield tag("section", tag("h2", TIMES_TITLE), _times(report))
     yield tag(
         "section",
         tag("h2", "Applies"),
         tag("ol", *(_apply(report, apply) for apply in report.applies), class_="applies"),
     )
-    steps = (_steps(target) for target in report.targets if target.works)
-    yield tag("section", tag("h2", "Steps"), *steps, class_="every")
+    steps = (_steps(report, target) for target in detailed)
+    yield tag("section", tag("h2", "Steps"), _left_out(report, detailed), *steps, class_="every")
+    if report.differences:
+        yield _differences(report.differences)
+
+
+def _detailed_targets(report: RunReport) -> list[TargetReport]:
+    """The targets whose steps the page shows. With all steps of thousands of nodes, it would not fit into a ticket."""
+
+    def importance(target: TargetReport) -> tuple[bool, bool, float]:
+        has_trouble = target.result == "skipped" or any(work.how in {"failed", "open"} for work in target.works)
+        return target.role != "worker", has_trouble, report.times.get(target.name, NodeTimes()).total
+
+    started = [target for target in report.targets if target.works]
+    chosen = {target.name for target in nlargest(_DETAILED_TARGETS, started, key=importance)}
+    return [target for target in started if target.name in chosen]
+
+
+def _left_out(report: RunReport, detailed: Sequence[TargetReport]) -> Element | None:
+    if not (more := sum(bool(target.works) for target in report.targets) - len(detailed)):
+        return None
+    text = "Of the workers, those that failed or were interrupted are shown, and the slowest. "
+    text += f"The steps of {several(more, 'other')} are in the JSON report."
+    return tag("p", text, class_="quiet small")
+
+
+def _node_table(table: Element, rows: int) -> Element:
+    return tag("details", tag("summary", several(rows, "row")), table) if rows > UNFOLDED_NODES else table
 
 
 def _differences(differences: Differences) -> Element:
@@ -226,9 +264,12 @@ def _stages(report: RunReport) -> Element:
 
 
 def _times(report: RunReport) -> Element:
-    rows = time_rows(report.times, report.times)
-    cells = [(tag("th", name, scope="row"), *map(_number, seconds)) for name, *seconds in rows]
-    return _table(tuple(name if name == "kubeadm" else name.capitalize() for name in TIME_COLUMNS), cells)
+    cells = [
+        (tag("th", name, scope="row"), tag("td", result), *map(_number, seconds))
+        for name, result, *seconds in node_times(report)
+    ]
+    names = tuple(name if name == "kubeadm" else name.capitalize() for name in NODE_TIME_COLUMNS)
+    return _node_table(_table(names, cells), len(cells))
 
 
 def _apply(report: RunReport, apply: Apply) -> Element:
@@ -238,14 +279,14 @@ def _apply(report: RunReport, apply: Apply) -> Element:
     return tag("li", line, _message(apply.message), _fix(apply.fix))
 
 
-def _steps(target: TargetReport) -> Element:
+def _steps(report: RunReport, target: TargetReport) -> Element:
     rows = []
     for work in target.works:
         took = f"{(work.ended - work.began).total_seconds():.1f} s" if work.ended else ""
         how = tag("td", {"already": "already done", "open": "interrupted"}.get(work.how, work.how), class_=work.how)
         step = tag("th", work.step, scope="row")
         rows.append((step, tag("td", work.stage, class_="quiet"), _number(format_time(work.began)), _number(took), how))
-    summary = tag("summary", tag("b", target.name), tag("span", f" {target.result}, {duration(target.seconds)}"))
+    summary = tag("summary", tag("b", target.name), tag("span", f" {target.result}, {total_time(report, target)}"))
     return tag("details", summary, _table(("Step", "Stage", "Started", "Duration", ""), rows))
 
 

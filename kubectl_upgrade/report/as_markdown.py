@@ -2,30 +2,36 @@
 
 import html
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
 from kubectl_upgrade.model.apply_command import ApplyCommand
-from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
-from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.model.text import duration, escape_for_terminal, several, some_of
 from kubectl_upgrade.report.differences import ABOUT, notes, title
 from kubectl_upgrade.report.node_changes import LEGEND, NodeChanges, change_lines
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.review import DEPARTURES, FINDINGS, Review
 from kubectl_upgrade.report.run_report import RunReport
 from kubectl_upgrade.report.run_summary import (
+    CHANGES_TITLE,
+    IMPACT_TITLE,
+    NODE_TIME_COLUMNS,
     REHEARSAL,
+    UNFOLDED_NODES,
+    change_sections,
     describe_start,
     format_time,
     headline,
     how_apply_ended,
+    impact_sections,
     needing_attention,
+    node_times,
     record_lines,
 )
 from kubectl_upgrade.report.stage_details import StageReview
-from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
+from kubectl_upgrade.report.times import TIMES_TITLE
 
 # shown as code: what is in backticks, and what GitHub would turn into a link. A `|` would end a table's cell
 _CODE = re.compile(r"(?<!`)`([^`|]+)`(?!`)|((?:(?:https?|ftp)://|www\.)(?:[^\s`|]*[^\s`|.,;:)])?)", re.IGNORECASE)
@@ -74,12 +80,30 @@ def markdown_of(report: RunReport) -> str:
     return "\n".join(_lines(report)) + f"\n\nReport written by upgrade-cp {full_version()}\n"
 
 
-def _workloads(report: RunReport) -> Iterator[str]:
-    if report.health or report.workload_sections:
-        yield f"- {escape_markdown(report.health or 'Workloads so far:')}"
-    for heading, lines in report.workload_sections.items():
-        yield f"    - {heading}:"
-        yield from (f"        - {escape_markdown(line)}" for line in lines)
+def _sections(heading: str, sections: Mapping[str, Sequence[str]]) -> Iterator[str]:
+    yield f"\n## {heading}\n"
+    for name, lines in sections.items():
+        if len(lines) == 1:
+            yield f"- {escape_markdown(f'{name}: {lines[0]}')}"
+        else:
+            yield f"- {escape_markdown(name)}:"
+            yield from (f"    - {escape_markdown(line)}" for line in lines)
+
+
+def _attention(report: RunReport) -> Iterator[str]:
+    targets = needing_attention(report)
+    if targets or report.skipped:
+        yield "\n## Needs attention\n"
+    for target in targets:
+        yield f"- **{escape_markdown(target.name)} {target.result}**: {escape_markdown(target.why)}"
+    yield from (f"- **Warning**: {escape_markdown(str(skipped))}" for skipped in report.skipped)
+
+
+def _node_table(names: Sequence[str], rows: Sequence[Sequence[str]]) -> Iterator[str]:
+    if len(rows) > UNFOLDED_NODES:
+        yield collapsible_block(several(len(rows), "row"), [*table(names, rows), ""])
+    else:
+        yield from table(names, rows)
 
 
 def _lines(report: RunReport) -> Iterator[str]:
@@ -90,13 +114,10 @@ def _lines(report: RunReport) -> Iterator[str]:
         yield f"**{REHEARSAL}**\n"
     yield f"- {' to '.join(map(str, report.plan.version_path))}, run `{report.run[:8]}`, plan `{report.digest}`"
     yield f"- {done} of {planned} nodes done, run time {duration(report.seconds)}"
-    yield f"- API: {'; '.join(filter(None, (api_availability(report), missing_figures(report))))}"
-    yield from _workloads(report)
-    for target in needing_attention(report):
-        yield f"- **{escape_markdown(target.name)} {target.result}**: {escape_markdown(target.why)}"
-    yield from (f"- **Warning**: {escape_markdown(str(skipped))}" for skipped in report.skipped)
-    yield ""
-    yield "## Applies"
+    yield from _sections(CHANGES_TITLE, change_sections(report))
+    yield from _sections(IMPACT_TITLE, impact_sections(report))
+    yield from _attention(report)
+    yield "\n## Applies"
     for apply in report.applies:
         took = duration((apply.ended - apply.began).total_seconds())
         yield f"\n{escape_markdown(describe_start(apply))}, {took}: {how_apply_ended(report, apply)}"
@@ -108,19 +129,15 @@ def _lines(report: RunReport) -> Iterator[str]:
     yield from (f"- {name.lower()}: {escape_markdown(text)}" for name, text in record_lines(report))
     if os_rows := node_rows(report):
         yield "\n## Operating system\n"
-        yield from table(NODE_COLUMNS, os_rows)
+        yield from _node_table(NODE_COLUMNS, os_rows)
         for names, updates in packages(report):
-            yield f"\n{escape_markdown(names)}:\n"
-            yield from table(PACKAGE_COLUMNS, updates)
-    yield from _differences(report.differences)
+            summary = f"{names}: {several(len(updates), 'package')}"
+            yield "\n" + collapsible_block(summary, [*table(PACKAGE_COLUMNS, updates), ""])
     yield "\n## Stages\n"
     yield from table(("stage", "done", "planned", "started"), _stages(report))
-    yield "\n## Nodes\n"
-    rows = ((target.name, target.result, duration(target.seconds)) for target in report.targets)
-    yield from table(("node", "result", "time"), rows)
-    if report.times:
-        yield f"\n## {TIMES_TITLE}\n"
-        yield from table(TIME_COLUMNS, time_rows(report.times, report.times))
+    yield f"\n## {TIMES_TITLE}\n"
+    yield from _node_table(NODE_TIME_COLUMNS, node_times(report))
+    yield from _differences(report.differences)
 
 
 def _differences(differences: Differences) -> Iterator[str]:

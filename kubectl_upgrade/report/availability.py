@@ -1,14 +1,12 @@
 """The availability of the API in summaries and reports. Nothing is claimed for a period that was not measured."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Unmeasured
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.text import duration
-from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.run_report import RunReport
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,13 +42,18 @@ def _sum(parts: list[journal_event.RequestFigures]) -> Availability:
 
 def availability_lines(past: JournalState) -> Iterator[str]:
     """The figures as lines of a summary."""
-    by_kind, missing = availability_of(past), not_measured(past.availability.unmeasured)
+    return describe_availability(availability_of(past), past.availability.unmeasured)
+
+
+def describe_availability(by_kind: Mapping[str, Availability], unmeasured: Sequence[Unmeasured]) -> Iterator[str]:
+    """The figures of `availability_of` as lines."""
+    missing = not_measured(unmeasured)
     if not by_kind:
         yield "API availability was not measured."
         return
     for kind, seen in by_kind.items():
         delayed = f", delayed {seen.delayed}" if seen.delayed else ""
-        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, longest gap {seen.gap:.1f} s"
+        yield f"{'API ' + kind:<12}{seen.requests:>6}, failed {seen.failed}{delayed}, {longest_gap([seen])}"
     if missing:
         yield f"API availability was {missing}."
     if any(seen.delayed for seen in by_kind.values()):
@@ -64,6 +67,11 @@ def availability_lines(past: JournalState) -> Iterator[str]:
         yield "No request failed twice in a row, so clients that retry once saw no errors."
 
 
+def longest_gap(figures: Iterable[Availability]) -> str:
+    """`longest gap 4.7 s`."""
+    return f"longest gap {max(seen.gap for seen in figures):.1f} s"
+
+
 def not_measured(periods: Sequence[Unmeasured]) -> str:
     """For how long figures are missing, and why. Empty if they are complete."""
     if not periods:
@@ -74,21 +82,3 @@ def not_measured(periods: Sequence[Unmeasured]) -> str:
     named = {reason: duration(part) for reason, part in seconds.items() if round(part)}
     reasons = ", ".join(f"{reason}: {part}" if len(named) > 1 else reason for reason, part in named.items())
     return f"not measured for {duration(sum(seconds.values()))} ({reasons})"
-
-
-def api_availability(report: RunReport) -> str:
-    """The result of the measurements in a few words. Show `missing_figures` beside it."""
-    if not report.measured:
-        return "not measured"
-    if report.outages:
-        return f"longest outage {duration(max(outage.seconds for outage in report.outages))}"
-    if delayed := sum(figures.delayed for figures in report.measured):
-        return f"no request failed, {delayed} delayed"
-    probe = report.plan.availability if isinstance(report.plan, Plan) else None
-    complete = report.state == "done" and not report.unmeasured
-    return "always available" if complete and probe and probe.every_seconds == 1 else "no request failed"
-
-
-def missing_figures(report: RunReport) -> str:
-    """What the measurements do not cover. Empty if they are complete, or if there are none."""
-    return not_measured(report.unmeasured) if report.measured else ""

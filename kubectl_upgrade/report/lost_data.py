@@ -11,6 +11,7 @@ from kubectl_upgrade.planfile.plan import Plan
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import JournalState
 
+LOST_DATA = "Lost local data"
 # `sha256:` and the 12 digits that container tools print
 _SHORT_DIGEST = 19
 
@@ -44,7 +45,7 @@ def loss_sections(losses: RunLosses) -> dict[str, list[str]]:
         else:
             scratch.setdefault(data.workload, []).append(data.volume)
     sections = {
-        "Lost local data": state,
+        LOST_DATA: state,
         "Lost scratch space": [f"{workload}: {', '.join(volumes)}" for workload, volumes in scratch.items()],
         "May have lost local data before the takeover": losses.before_takeover,
         "Came back with another image under the same tag": [*map(_image_line, losses.changed_images)],

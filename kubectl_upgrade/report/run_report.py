@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from sys import intern
 from typing import Literal
 
 from kubectl_upgrade.differences.summary import Differences, differences_of
@@ -25,7 +26,10 @@ from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.applications import UndrainedNodes, application_sections, undrained_nodes
+from kubectl_upgrade.report.availability import Availability, availability_of
+from kubectl_upgrade.report.certificates import Inspections, NodeCertificates
 from kubectl_upgrade.report.lost_data import RunLosses, loss_sections, losses_of
+from kubectl_upgrade.report.made_changes import MadeChange, made_changes, made_repairs
 from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.report.times import NodeTimes, times_of
 from kubectl_upgrade.report.workloads import all_excuses, health_verdict, workload_sections
@@ -99,11 +103,6 @@ class TargetReport:
     told: list[str] = field(default_factory=list)
     """lines that its steps recorded, most of them with a tag of model/tagged_lines.py"""
 
-    @property
-    def seconds(self) -> float:
-        """Total time of its steps, with all attempts."""
-        return sum((work.ended - work.began).total_seconds() for work in self.works if work.ended is not None)
-
 
 @dataclass(slots=True, kw_only=True)
 class RunReport:
@@ -112,17 +111,25 @@ class RunReport:
     run: str
     plan: Plan | RepairPlan
     digest: str
-    state: Literal["done", "aborted", "withdrawn", "unfinished"] = "unfinished"
+    state: Literal["done", "aborted", "withdrawn", "ended elsewhere", "unfinished"] = "unfinished"
     """`withdrawn`: it ended before it changed any node"""
     rehearsal: bool = False
     """it ran on a simulated cluster"""
     nodes: tuple[int, int] = (0, 0)
     """how many nodes are done and how many the plan changes, as in `status`"""
+    seconds: float = 0
+    """the time of all applies, without the time between them"""
+    shared: bool = False
+    """other clients have done a part of the run, which this journal lacks"""
+    changes: list[MadeChange] = field(default_factory=list)
+    certificates: list[NodeCertificates] = field(default_factory=list)
+    availability: dict[str, Availability] = field(default_factory=dict)
+    """the figures for `reads` and `writes`; empty if nothing was measured"""
     applies: list[Apply] = field(default_factory=list)
     stages: list[StageReport] = field(default_factory=list)
     targets: list[TargetReport] = field(default_factory=list)
     times: dict[str, NodeTimes] = field(default_factory=dict)
-    """target → its seconds for each kind of work; empty for a repair"""
+    """target → its seconds for each kind of work"""
     measured: list[Measured] = field(default_factory=list)
     unmeasured: list[Unmeasured] = field(default_factory=list)
     outages: list[Outage] = field(default_factory=list)
@@ -149,11 +156,6 @@ class RunReport:
     """the add-ons that plans do not upgrade; None if the run did not list them"""
 
     @property
-    def seconds(self) -> float:
-        """Total time of all applies, without the time between them."""
-        return sum((apply.ended - apply.began).total_seconds() for apply in self.applies)
-
-    @property
     def workload_sections(self) -> dict[str, list[str]]:
         """All details about workloads, as lines under their headings."""
         losses = loss_sections(self.losses)
@@ -169,15 +171,21 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     if begins is None:
         return None
     plan = load_any(begins.plan.encode(), "the run's plan", checked=False)
-    report = RunReport(run=run, plan=plan, digest=begins.subject)
+    past = JournalState.of(entries)
+    report = RunReport(run=run, plan=plan, digest=begins.subject, seconds=past.total_seconds, times=times_of(past))
+    ends = last_event(entries[-1:], journal_event.RunEnds)
+    report.shared = past.shared or bool(past.adopted) or (ends is not None and ends.subject == "elsewhere")
     if isinstance(plan, RepairPlan):
+        report.changes = made_repairs(past)
         return _of_repair(plan, report, entries)
     targets = {target.name: target for target in _planned(plan)}
-    _Replay(report, targets).all(entries)
+    inspections = _Replay(report, targets).all(entries)
+    told = {name: target.told for name, target in targets.items()}
+    report.changes = made_changes(plan, past, told, inspections.etcd)
     report.targets = [target for target in targets.values() if target.planned or target.works]
     stages = {str(hop.id_of(stage)): [target.name for target in on] for hop, stage, on in stages_of(plan)}
     report.stages = list(_stages(stages, report, entries))
-    past, changes = JournalState.of(entries), last_changes(plan)
+    changes = last_changes(plan)
     report.nodes = past.count_done(changes), len(changes)
     for subject in changes & past.targets_done:
         node = targets[TargetId.parse(subject).target]
@@ -185,8 +193,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
             node.result = "done"
     report.backups, report.neighbours = list(kept_backups(plan, past, run)), past.neighbours
     report.measured, report.unmeasured = past.availability.measured, past.availability.unmeasured
-    report.times = times_of(past)
-    report.outages = past.availability.outages
+    report.availability, report.outages = availability_of(past), past.availability.outages
     report.skipped = skipped_trials(past.not_tried)
     report.differences = differences_of(plan, recorded_comparisons(entries), before_run=False)
     report.health = past.with_downtime(health_verdict(past.health)) if past.health else ""
@@ -241,11 +248,15 @@ class _Replay:
         self._report, self._targets = report, targets
         self._open: dict[str, Work] = {}
         self._ending = ""
+        self._inspections = Inspections(node.name for node in report.plan.control_planes)
 
-    def all(self, entries: Sequence[Json]) -> None:
+    def all(self, entries: Sequence[Json]) -> Inspections:
         applies = self._report.applies
         for entry in decode_entries(entries):
             event, at = entry.event, datetime.fromisoformat(entry.at)
+            if event == journal_event.RunEnds("elsewhere"):  # any command may record that, long after the last apply
+                self._report.state = "ended elsewhere"
+                continue
             if isinstance(event, journal_event.ApplyBegins):
                 # steps that the last apply left open stay open: the journal does not know when they ended
                 self._open.clear()
@@ -254,6 +265,8 @@ class _Replay:
                 applies.append(Apply(who="", began=at, ended=at))
             self._take(event, at)
             applies[-1].ended = at
+        self._report.certificates = self._inspections.certificates(shared=self._report.shared)
+        return self._inspections
 
     def _take(self, event: journal_event.JournalEvent, at: datetime) -> None:
         last = self._report.applies[-1]
@@ -264,6 +277,8 @@ class _Replay:
                 self._target(event)
             case journal_event.Soaked():
                 self._soak(event, at)
+            case journal_event.NodeInspected():
+                self._inspections.take(event)
             case journal_event.ApplyEnds():
                 last.how = "stopped" if event.subject == "stopped" else "failed"
                 last.message, last.fix = redacted(event.message), redacted(event.fix)
@@ -291,8 +306,9 @@ class _Replay:
         if target is None:
             return
         if isinstance(event, journal_event.StepBegins):
-            stage = str(step_id.target_id.stage_id)
-            self._open[subject] = Work(stage=stage, target=step_id.target, step=step_id.step, began=at)
+            self._inspections.note_step(step_id)
+            stage, step = intern(str(step_id.target_id.stage_id)), intern(step_id.step)
+            self._open[subject] = Work(stage=stage, target=target.name, step=step, began=at)
             target.works.append(self._open[subject])
             return
         work = self._open.pop(subject, None)

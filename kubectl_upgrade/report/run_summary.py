@@ -4,14 +4,25 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+from kubectl_upgrade.model.downtime import DOWN
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unmanaged import unmanaged_components
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.summary import repairs
+from kubectl_upgrade.report.availability import describe_availability
+from kubectl_upgrade.report.certificates import certificate_lines
+from kubectl_upgrade.report.lost_data import LOST_DATA
+from kubectl_upgrade.report.made_changes import CERTIFICATES, SUBJECTS
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
+from kubectl_upgrade.report.times import TIME_COLUMNS, NodeTimes
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
+CHANGES_TITLE, IMPACT_TITLE = "What was changed", "Outages and data loss"
+NODE_TIME_COLUMNS = (TIME_COLUMNS[0], "result", *TIME_COLUMNS[1:])
+# a longer list of nodes is collapsed
+UNFOLDED_NODES = 40
 REHEARSAL = "REHEARSAL: nothing was changed"
 NOT_UPGRADED = "the network plugin (CNI), storage drivers (CSI) and cloud controller manager"
 
@@ -20,7 +31,7 @@ def how_apply_ended(report: RunReport, apply: Apply) -> str:
     """How an apply ended. The last one may still be running."""
     if apply.how != "open":
         return apply.how
-    return "running or interrupted" if apply is report.applies[-1] else "interrupted"
+    return "running or interrupted" if apply is report.applies[-1] and has_not_ended(report) else "interrupted"
 
 
 def format_time(at: datetime | None) -> str:
@@ -55,6 +66,8 @@ def headline(report: RunReport) -> str:
         return f"The {what} is done" if maintenance else f"{cluster.name} is at {cluster.to}"
     if report.state == "aborted":
         return f"The {what} was aborted"
+    if report.state == "ended elsewhere":
+        return f"The {what} was ended by another client, whose report has the result"
     if report.state == "withdrawn":
         return f"The {what} was not started: nothing was changed"
     return f"The {what} has not finished"
@@ -76,6 +89,59 @@ def not_managed_by_kubeadm(plan: Plan) -> Iterator[tuple[str, str]]:
     """etcd, CoreDNS and kube-proxy if the upgrade does not change them, each with the reason."""
     for name, field in unmanaged_components(plan.cluster_configuration).items():
         yield name, f"kubeadm does not manage it ({field})"
+
+
+def change_sections(report: RunReport) -> dict[str, list[str]]:
+    """What the run has changed, as lines under their headings."""
+    sections: dict[str, list[str]] = {subject: [] for subject in SUBJECTS}
+    for change in report.changes:
+        sections[change.what].append(str(change))
+    sections[CERTIFICATES] = certificate_lines(report.certificates)
+    if report.state == "done" and report.differences.changed:
+        names = list(dict.fromkeys(document.name for document in report.differences.changed))
+        sections["Files"] = [f"{some_of(names, 10)}; see Differences, at the end"]
+    if report.shared:
+        sections["Other clients"] = ["They have done a part of this run. Their reports may have further changes."]
+    elif not any(sections.values()):
+        sections["Finished changes"] = ["none"]
+    return {heading: lines for heading, lines in sections.items() if lines}
+
+
+def impact_sections(report: RunReport) -> dict[str, list[str]]:
+    """What the run has cost in outages and data, and how the workloads are now. Missing records are never `none`."""
+    if isinstance(report.plan, RepairPlan):
+        return {"Repair": ["Outages are not measured. The audit record says whether etcd was restored, and from what."]}
+    nothing = "none, as far as this client saw it" if report.shared else "none"
+    has_changed = bool(report.changes) or report.state == "done"
+    sections = {
+        "API": [" ".join(line.split()) for line in describe_availability(report.availability, report.unmeasured)],
+        DOWN: ["not recorded" if report.downtime is None and has_changed else nothing],
+        LOST_DATA: [nothing if _has_recorded_losses(report) else "not recorded"],
+    }
+    if report.health:
+        sections["Workloads"] = [report.health]
+    return sections | report.workload_sections
+
+
+def _has_recorded_losses(report: RunReport) -> bool:
+    """Earlier releases recorded no losses. Their plans do not say which ones to expect either."""
+    plan = report.plan
+    has_evicted = any(work.step == DrainNode.NAME for target in report.targets for work in target.works)
+    return isinstance(plan, Plan) and bool(
+        (plan.applications and plan.applications.data) or not (has_evicted or plan.managed)
+    )
+
+
+def node_times(report: RunReport) -> list[tuple[str, ...]]:
+    """One row of NODE_TIME_COLUMNS for each target."""
+    return [
+        (target.name, target.result, *report.times.get(target.name, NodeTimes()).cells) for target in report.targets
+    ]
+
+
+def total_time(report: RunReport, target: TargetReport) -> str:
+    """The column `total` of `node_times`, with its unit."""
+    return f"{report.times.get(target.name, NodeTimes()).cells[0]} s"
 
 
 def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
@@ -115,7 +181,7 @@ def interruptions(report: RunReport) -> list[Apply]:
 
 def has_not_ended(report: RunReport) -> bool:
     """Whether the last apply has no end yet: it is running, or its client was killed or has detached."""
-    return bool(report.applies) and report.applies[-1].how == "open"
+    return report.state != "ended elsewhere" and bool(report.applies) and report.applies[-1].how == "open"
 
 
 def needing_attention(report: RunReport) -> list[TargetReport]:

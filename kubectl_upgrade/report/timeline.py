@@ -6,9 +6,10 @@ from datetime import datetime, timedelta
 from xml.etree.ElementTree import Element
 
 from kubectl_upgrade.model.text import duration, several
+from kubectl_upgrade.report.availability import longest_gap
 from kubectl_upgrade.report.elements import tag
 from kubectl_upgrade.report.run_report import RunReport, TargetReport, Work
-from kubectl_upgrade.report.run_summary import format_time
+from kubectl_upgrade.report.run_summary import UNFOLDED_NODES, format_time, total_time
 from kubectl_upgrade.report.times import kind_of
 
 LEGEND = (
@@ -28,8 +29,6 @@ NOTES = (
     "down while its node is upgraded."
 )
 
-# the number of nodes shown; the others are collapsed
-_UNFOLDED = 40
 # in percent of the width: the minimum width of a bar and of a failed bar, and the minimum distance between two marks
 _MIN_BAR, _MIN_FAILED, _MIN_DISTANCE = 0.25, 0.7, 13.0
 _HEIGHT = 20
@@ -40,15 +39,15 @@ _STEPS = (5, 10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 864
 _MARKS = 6
 
 
-def timeline(report: RunReport) -> Iterator[Element]:
+def timeline(report: RunReport, targets: Sequence[TargetReport]) -> Iterator[Element]:
     """A table with the timeline. If there are many nodes, the rest go into a second, collapsed table."""
     axis = Axis([(apply.began, apply.ended) for apply in report.applies])
     cluster = [row for row in (_api(report, axis), _etcd(report, axis)) if row is not None]
-    lanes = [_lane(target, axis) for target in report.targets if target.works]
-    yield _table_timeline(axis, [*cluster, *lanes[:_UNFOLDED]])
-    if lanes[_UNFOLDED:]:
-        summary = tag("summary", f"{len(lanes) - _UNFOLDED} more")
-        yield tag("details", summary, _table_timeline(axis, lanes[_UNFOLDED:]))
+    lanes = [_lane(report, target, axis) for target in targets]
+    yield _table_timeline(axis, [*cluster, *lanes[:UNFOLDED_NODES]])
+    if lanes[UNFOLDED_NODES:]:
+        summary = tag("summary", f"{len(lanes) - UNFOLDED_NODES} more")
+        yield tag("details", summary, _table_timeline(axis, lanes[UNFOLDED_NODES:]))
 
 
 def _table_timeline(axis: Axis, rows: Sequence[Element]) -> Element:
@@ -81,10 +80,10 @@ def _bar(axis: Axis, since: datetime, until: datetime, kind: str, tooltip: str, 
     return tag("rect", tag("title", tooltip), **place, class_=kind, rx=1)
 
 
-def _lane(target: TargetReport, axis: Axis) -> Element:
+def _lane(report: RunReport, target: TargetReport, axis: Axis) -> Element:
     marks = [_work(work, axis) for work in (*target.works, *target.soaks)]
     about = f"{target.name}: {target.result}, {several(len(target.works), 'step')}"
-    return _row(target.name, about, marks, axis, duration(target.seconds))
+    return _row(target.name, about, marks, axis, total_time(report, target))
 
 
 def _work(work: Work, axis: Axis) -> Element:
@@ -106,12 +105,10 @@ def _api(report: RunReport, axis: Axis) -> Element | None:
         until = period.since + timedelta(seconds=period.seconds)
         marks.append(_bar(axis, period.since, until, "unmeasured", tooltip, part=0.4))
     for outage in report.outages:
-        tooltip = f"{outage.kind}: unavailable for {duration(outage.seconds)} from {format_time(outage.since)}"
+        tooltip = f"{outage.kind}: failed {outage.failed}, gap {outage.seconds:.1f} s from {format_time(outage.since)}"
         marks.append(_bar(axis, outage.since, outage.since + timedelta(seconds=outage.seconds), "failed", tooltip))
-    longest = max((outage.seconds for outage in report.outages), default=0)
-    about = f"API: {several(len(report.outages), 'outage')}, the longest {duration(longest)}"
-    without_outage = "incomplete" if report.unmeasured else "no gap"
-    return _row("API", about, marks, axis, f"gap {longest:.0f} s" if longest else without_outage)
+    gap = longest_gap(report.availability.values())
+    return _row("API", f"API: {gap}", marks, axis, gap.removeprefix("longest "))
 
 
 def _etcd(report: RunReport, axis: Axis) -> Element | None:

@@ -40,6 +40,11 @@ class NodeTimes:
     def total(self) -> float:
         return self.prepare + self.kubeadm + self.drain + self.waits + self.rest
 
+    @property
+    def cells(self) -> tuple[str, ...]:
+        """The figures of TIME_COLUMNS."""
+        return tuple(f"{getattr(self, kind):.1f}" for kind in TIME_COLUMNS[1:])
+
 
 def times_of(past: JournalState) -> dict[str, NodeTimes]:
     """Name of a target → its times, in the order of the upgrade."""
@@ -62,4 +67,4 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
 
 def time_rows(times: Mapping[str, NodeTimes], names: Iterable[str]) -> list[tuple[str, ...]]:
     """The cells of TIME_COLUMNS for these targets."""
-    return [(name, *(f"{getattr(times[name], kind):.1f}" for kind in TIME_COLUMNS[1:])) for name in names]
+    return [(name, *times[name].cells) for name in names]

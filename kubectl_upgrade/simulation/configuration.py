@@ -31,6 +31,7 @@ class Configuration:
     fail_cgroup_v1: bool = True
     extra_args: dict[str, dict[str, str]] = field(default_factory=dict)
     """component → flag without dashes → value"""
+    cert_sans: list[str] = field(default_factory=list)
     kubelet_gates: list[str] = field(default_factory=list)
     proxy_gates: list[str] = field(default_factory=list)
 
@@ -110,7 +111,10 @@ class Configuration:
         """The mapping `name` with a component's extraArgs."""
         arguments = self.extra_args.get(component, {})
         lines = [line for flag, value in arguments.items() for line in (f"  - name: {flag}", f'    value: "{value}"')]
-        return [f"{name}:", "  extraArgs:", *lines] if lines else [f"{name}: {{}}"]
+        lines = ["  extraArgs:", *lines] if lines else []
+        if component == "kube-apiserver" and self.cert_sans:
+            lines = ["  certSANs:", *(f"  - {alternative}" for alternative in self.cert_sans), *lines]
+        return [f"{name}:", *lines] if lines else [f"{name}: {{}}"]
 
     def _unless_pinned(self, repository: str) -> str:
         return self.repository if repository == "none" else repository

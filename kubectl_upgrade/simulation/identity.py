@@ -6,6 +6,7 @@ import textwrap
 from base64 import b64encode
 from datetime import UTC, datetime
 from functools import cache
+from ipaddress import ip_address
 from uuid import UUID
 
 
@@ -34,13 +35,14 @@ def authority(*words: object) -> tuple[str, str]:
 
 
 _SEQUENCE, _SET, _VERSION, _INTEGER, _UTC_TIME, _UTF8 = 0x30, 0x31, 0xA0, 0x02, 0x17, 0x0C
-_COMMON_NAME = b"\x06\x03\x55\x04\x03"
+_OCTETS, _EXTENSIONS, _DNS_NAME, _IP_ADDRESS = 0x04, 0xA3, 0x82, 0x87
+_COMMON_NAME, _ALTERNATIVE_NAMES = b"\x06\x03\x55\x04\x03", b"\x06\x03\x55\x1d\x11"
 _SHORT = 0x80
 
 
 @cache
-def certificate(begins: int, ends: int, name: str = "") -> str:
-    """A base64 DER certificate without keys or signatures; only its expiry date and its name are read.
+def certificate(begins: int, ends: int, name: str = "", hosts: tuple[str, ...] = ()) -> str:
+    """A base64 DER certificate without keys or signatures; only its expiry date, its name and its SANs are read.
 
     Times are Unix times up to 2049, the limit of UTCTime.
     """
@@ -52,14 +54,25 @@ def certificate(begins: int, ends: int, name: str = "") -> str:
     )
     common_name = _element(_SEQUENCE, _COMMON_NAME + _element(_UTF8, name.encode()))
     subject = _element(_SEQUENCE, _element(_SET, common_name)) if name else nothing
-    # issuer, the key, extensions and the signature are left empty, or out
-    to_be_signed = _element(_SEQUENCE, version + serial + nothing + nothing + validity + subject + nothing)
+    alternatives = _element(_OCTETS, _element(_SEQUENCE, b"".join(map(_host, hosts))))
+    extensions = _element(_EXTENSIONS, _element(_SEQUENCE, _element(_SEQUENCE, _ALTERNATIVE_NAMES + alternatives)))
+    # the issuer, the key and the signature are left empty, or out
+    fields = version + serial + nothing + nothing + validity + subject + nothing
+    to_be_signed = _element(_SEQUENCE, fields + extensions if hosts else fields)
     return b64encode(_element(_SEQUENCE, to_be_signed + nothing)).decode()
+
+
+def _host(host: str) -> bytes:
+    try:
+        return _element(_IP_ADDRESS, ip_address(host).packed)
+    except ValueError:
+        return _element(_DNS_NAME, host.encode())
 
 
 def _element(tag: int, content: bytes) -> bytes:
     if len(content) >= _SHORT:
-        raise ValueError(f"{len(content)} bytes need a longer form of length")
+        length = len(content).to_bytes((len(content).bit_length() + 7) // 8)
+        return bytes((tag, _SHORT + len(length))) + length + content
     return bytes((tag, len(content))) + content
 
 

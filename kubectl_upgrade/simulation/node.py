@@ -255,6 +255,8 @@ class Node(NodeWithHelper):
     """file that is not kubeadm's → name of the pod in it"""
     certificates_made: float = 0
     """virtual time at which kubeadm signed them last"""
+    certificate_names: list[str] = field(default_factory=list)
+    """the certSANs that the API server's certificate was issued with"""
     deprecated_apis: list[str] = field(default_factory=list)
     """labels of its API server's metric apiserver_requested_deprecated_apis"""
     kubelet_errors: dict[str, str] = field(default_factory=dict)

@@ -4,9 +4,8 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import CertificateName, Size
-from kubectl_upgrade.steps.base import Action, StepContext, step
+from kubectl_upgrade.steps.base import Action, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
 from kubectl_upgrade.steps.effects.restart import kubelet_replacement, one_restart
 from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
@@ -20,13 +19,7 @@ _LIMIT_SECONDS = 1800
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Renewal(OneRestart):
-    """Run the action, and report the new expiry date of the certificates."""
-
-    async def run(self, context: StepContext) -> None:
-        renewed = Tag.RENEWED.fields((await context.act()).splitlines())
-        if renewed:
-            now, before = min(fields[1] for fields in renewed), min(fields[2] for fields in renewed)
-            context.notify(f"its certificates now expire on {now} instead of {before}")
+    """A step in which the installed kubeadm regenerates files."""
 
 
 @step(

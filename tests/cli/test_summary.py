@@ -46,7 +46,7 @@ async def test_a_successful_run_ends_with_a_few_lines(capsys):
     ((run,),) = operator.model.folder.runs.values()
     report = run_report_of(run.run, [json.loads(entry) for entry in run.entries])
     (row,) = (line.split() for line in verbose.splitlines() if line.startswith("cp1 "))
-    assert f"| {' | '.join(row)} |" in markdown_of(report)
+    assert f"| cp1 | done | {' | '.join(row[1:])} |" in markdown_of(report)
     assert "".join(f'<td class="number">{cell}</td>' for cell in row[1:]) in html_of(report)
     assert f"{json.loads(json_of(report))['times']['cp1']['kubeadm']:.1f}" == row[3]
 

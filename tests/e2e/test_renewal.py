@@ -1,5 +1,6 @@
 """New settings and certificates on a real cluster of 3 control planes and a worker, without an upgrade."""
 
+import json
 import re
 import sys
 from collections.abc import Iterator
@@ -87,6 +88,7 @@ def test_new_settings_reach_every_node_although_the_client_dies(cluster: Lab, tm
     nodes = cluster.api.get("/api/v1/nodes")["items"]
     found = {node["metadata"]["name"]: node["status"]["capacity"]["pods"] for node in nodes}
     assert found == dict.fromkeys((*CONTROL_PLANES, "w1"), "123")
+    assert lines_with(operator.run("report").stdout, "names added", "cp1, cp2, cp3", "api.example.org")
     assert lines_with(planned(operator, plan, "--reconfigure"), "already match", "kubeadm-config", "kubelet-config")
 
 
@@ -132,8 +134,10 @@ def test_all_certificates_are_renewed(cluster: Lab, tmp_path: Path) -> None:
     worker = cluster.run("w1", "ps --no-headers -o lstart -C kubelet").out
     assert "this plan renews" in planned(operator, plan, "--renew-certificates")
     operator.run("apply", str(plan), "--yes")
+    reported = {node["node"]: node for node in json.loads(operator.run("report", "-o", "json").stdout)["certificates"]}
     for name in CONTROL_PLANES:
         after = ends(cluster, name)
+        assert {end.isoformat() for end in after.values()} == {each["after"][:19] for each in reported[name]["renewed"]}
         assert after.keys() == before[name].keys()
         for file, end in after.items():
             assert end > before[name][file], f"{name}: {file}"

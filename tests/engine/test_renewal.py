@@ -72,11 +72,7 @@ async def test_certificates_are_renewed_on_control_planes_only() -> None:
     await operator.apply(plan)
     assert await leftovers(operator.model) == []
     assert all(node.certificates_made > 0 for node in operator.model.control_planes)
-    told = [
-        event.line
-        for event in operator.events
-        if isinstance(event, Note) and "certificates now expire on" in event.line
-    ]
+    told = [event.line for event in operator.events if isinstance(event, Note) and "valid until" in event.line]
     golden.check(told[0], "2027-01-01", "cp1")
 
 

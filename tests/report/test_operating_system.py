@@ -24,7 +24,7 @@ async def test_packages_kernels_and_reboots_are_in_every_format() -> None:
     golden.check(text.splitlines()[0], "v1.36.3")
     assert "| w1 | 6.1.0-28-amd64 → 6.1.0-41-amd64 | 1 min |  |" in text
     golden.check_lines(text, "3.0.17")
-    assert "\ncp1, w1, w2:\n" in text
+    assert "<summary>cp1, w1, w2: " in text
     assert r"| libssl3 | 3.0.17-1\~deb12u2 | 3.0.18-1\~deb12u1 |" in text
     assert "openssl is on hold at 3.0.17" in html_of(report)
     assert "kernel 6.1.0-28-amd64 6.1.0-41-amd64" in json_of(report)

@@ -1,13 +1,17 @@
 """What a report reads from a run's journal."""
 
 import json
+import re
+from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
-from kubectl_upgrade.report.availability import api_availability, missing_figures
+from kubectl_upgrade.report.availability import availability_lines, not_measured
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import has_not_ended, interruptions
 from kubectl_upgrade.report.run_summary import needing_attention as failed_targets
@@ -84,9 +88,8 @@ def test_outages_have_their_time() -> None:
 
 def test_every_format_says_for_how_long_figures_are_missing(interrupted_run: SimulatedRun) -> None:
     report = interrupted_run.report()
-    golden.check_lines(markdown_of(report), "- API")
-    assert missing_figures(report) in html_of(report)
-    assert "always available" not in html_of(report)
+    golden.check_lines(markdown_of(report), "not measured")
+    assert not_measured(report.unmeasured) in html_of(report)
     missing = {period["reason"]: period["seconds"] for period in json.loads(json_of(report))["unmeasured"]}
     assert missing == pytest.approx({"client interrupted": 3620, "between applies": 3620}, abs=20)
 
@@ -97,11 +100,40 @@ def test_a_killed_client_of_a_released_version_has_left_no_figures(interrupted_r
     assert report.unmeasured[0].since == min(stage.began for stage in report.stages)
 
 
-@pytest.mark.slow
-def test_only_a_complete_measurement_says_always_available() -> None:
-    run = simulate_run(3, 1)
-    assert api_availability(run.report()) == "always available"
-    assert api_availability(run.report(len(run.entries) // 2)) == "no request failed"
+def test_every_format_has_the_figures_of_apply(single_control_plane_run: SimulatedRun) -> None:
+    report, past = single_control_plane_run.report(), JournalState.of(single_control_plane_run.entries)
+    data, lines = json.loads(json_of(report)), [" ".join(line.split()) for line in availability_lines(past)]
+    gaps = {f"{figures['gap']:.1f}" for figures in data["availability"].values()}
+    for text in (markdown_of(report), html_of(report)):
+        assert all(line in text for line in (*lines, duration(past.total_seconds)))
+        assert set(re.findall(r"gap (\S+) s", text)) == gaps
+    # in the timeline, the table of times, and the list of steps
+    assert html_of(report).count(f"{data['times']['w1']['total']:.1f}") >= 3
+    assert data["seconds"] == round(past.total_seconds, 3)
+
+
+def test_changes_and_their_cost_come_first_and_differences_last(interrupted_run: SimulatedRun) -> None:
+    report = interrupted_run.report()
+    for text, heading in ((markdown_of(report), "^## (.*)"), (html_of(report), "<h2>(.*?)</h2>")):
+        first, second, *_, last = re.findall(heading, text, re.MULTILINE)
+        assert (first, second, last) == ("What was changed", "Outages and data loss", "Differences")
+        assert "kubernetesVersion" in text
+        assert "kubernetesVersion" not in re.sub(r"<details>.*?</details>", "", text, flags=re.DOTALL)
+    assert list(json.loads(json_of(report)))[-1] == "differences"
+
+
+def test_the_page_of_a_large_run_has_every_node_and_the_steps_of_those_that_failed(interrupted_run) -> None:
+    report = interrupted_run.report()
+    healthy = next(target for target in report.targets if target.name == "w1")
+    names = [f"more-{number}" for number in range(300)]
+    report.targets[:0] = [replace(healthy, name=name) for name in names]
+    report.times |= dict.fromkeys(names, replace(report.times["w1"], drain=900))
+    page = html_of(report)
+    with_steps = re.findall(r"<summary><b>(.*?)</b>", page)
+    assert len(with_steps) == 200
+    assert {"cp1", "cp2", "cp3", "w3"} <= set(with_steps)
+    assert "107 others" in page
+    assert all(f">{name}<" in page for name in names)
 
 
 def test_json_contains_everything_but_the_plan(interrupted_run: SimulatedRun) -> None:
@@ -119,6 +151,14 @@ def test_a_journal_without_applies_counts_as_one(interrupted_run: SimulatedRun) 
     report = run_report_of(interrupted_run.run, entries)
     assert report is not None
     assert [(apply.who, apply.how) for apply in report.applies] == [("", "done")]
+
+
+def test_a_run_that_another_client_has_ended_is_not_called_unchanged(interrupted_run: SimulatedRun) -> None:
+    failed = next(n for n, entry in enumerate(interrupted_run.entries) if entry["event"] == "apply-ends")
+    ended = {"at": "2030-01-01T00:00:00.000+00:00", "event": "run-ends", "subject": "elsewhere"}
+    report = run_report_of(interrupted_run.run, [*interrupted_run.entries[: failed + 1], ended])
+    assert (report.state, report.applies) == ("ended elsewhere", interrupted_run.report(failed + 1).applies)
+    golden.check_lines(markdown_of(report), "ended by")
 
 
 def test_a_run_without_entries_has_no_report(interrupted_run: SimulatedRun) -> None:

@@ -1,6 +1,5 @@
 """`report`: print the report of a run."""
 
-import json
 import sys
 from collections.abc import Sequence
 from enum import Enum
@@ -9,7 +8,6 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.completion import kept_runs
-from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
@@ -39,7 +37,7 @@ def report(
         Form, typer.Option("--output", "-o", help="Output format. html is a single self-contained page.")
     ] = Form.MARKDOWN,
 ) -> None:
-    """Print the report of a run: its stages, timeline and failures, and the availability of the API and etcd.
+    """Print the report of a run: what it has changed, its outages and data loss, its failures and its timeline.
 
     Does not contact the cluster.
 
@@ -55,7 +53,7 @@ def report(
 def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
     """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
     from kubectl_upgrade.report.as_html import html_of
-    from kubectl_upgrade.report.as_json import json_of
+    from kubectl_upgrade.report.as_json import json_of, yaml_of
     from kubectl_upgrade.report.as_markdown import markdown_of
     from kubectl_upgrade.report.run_report import run_report_of
     from kubectl_upgrade.report.skipped_trials import in_rehearsal
@@ -68,6 +66,4 @@ def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: b
     run_report.rehearsal = rehearsal
     if rehearsal:
         run_report.skipped = in_rehearsal(run_report.skipped)
-    if form is Form.YAML:
-        return as_text(json.loads(json_of(run_report)), "yaml")
-    return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of}[form](run_report)
+    return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of, Form.YAML: yaml_of}[form](run_report)

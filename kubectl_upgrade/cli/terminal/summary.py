@@ -99,20 +99,18 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
 
 def _work_done(plan: Plan, history: History) -> str:
     """The number of nodes, and the duration."""
-    from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of
+    from kubectl_upgrade.planfile.targets import last_changes, left_behind, node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
-    # nodes that an earlier run has upgraded are only prepared, and do not count
-    changed = {
-        target.name for _, stage, targets in stages_of(plan) if not stage.is_non_disruptive for target in targets
-    }
-    planned = {target.name for target in node_targets(plan)} & {*changed, *left_behind(plan)}
-    finished = len(history.nodes_done(plan) & planned)
+    planned = last_changes(plan)
+    finished = history.count_done(planned)
     nodes = (f"{finished} of " if finished < len(planned) else "") + several(len(planned), "node")
     rollouts = _finished_rollouts(plan, history)
     took = duration(history.total_seconds)
     took = f"; this client took the run over and worked for {took}" if history.shared else f" in {took}"
-    return f"{verb} {nodes}{rollouts}{took}."
+    behind = {node.name for node in node_targets(plan)}.intersection(left_behind(plan))
+    left = f", and left {several(len(behind), 'kubelet')} behind" if behind else ""
+    return f"{verb} {nodes}{rollouts}{took}{left}."
 
 
 def _finished_rollouts(plan: Plan, history: History) -> str:

@@ -19,6 +19,7 @@ from kubectl_upgrade.engine.handlers.backups import fetch_backups
 from kubectl_upgrade.engine.handlers.edited_units import protect_containerd_unit, protect_kubelet_unit
 from kubectl_upgrade.engine.handlers.forecast import run_forecast
 from kubectl_upgrade.engine.handlers.hooks import has_run, returning_to_service, run_planned_hook
+from kubectl_upgrade.engine.handlers.inspections import INSPECTED_STEPS, inspect_after, inspect_before
 from kubectl_upgrade.engine.handlers.own_reboot import announce_own_reboot
 from kubectl_upgrade.engine.handlers.prepared_images import confirm_images
 from kubectl_upgrade.engine.handlers.step_call import StepCall
@@ -40,6 +41,7 @@ from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
 from kubectl_upgrade.steps.maintenance import WaitMachine
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.rollback import RestoreManifests
+from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
@@ -96,6 +98,8 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(WaitControlPlane, run=wait_for_control_plane),
     Handling(WaitEtcd, run=wait_for_etcd),
     Handling((AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane), before_stage=require_older_kubelets),
+    Handling(INSPECTED_STEPS, before_stage=inspect_before),
+    Handling(UnmarkNode, after=inspect_after),
 )
 
 

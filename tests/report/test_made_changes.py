@@ -1,0 +1,113 @@
+"""What a report says was changed, compared with the simulated nodes themselves."""
+
+from dataclasses import replace
+
+import pytest
+
+from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.report.run_report import run_report_of
+from kubectl_upgrade.report.run_summary import change_sections, impact_sections
+from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.state import Folder
+from kubectl_upgrade.world.journal import read_entries
+from tests.compatibility.samples import RELEASES
+from tests.support import golden
+from tests.support.operator import Operator
+from tests.support.outages import report_data, stored_report
+from tests.support.renewal import AT, planned
+
+QUICK = Options(availability_probe=False)
+NAME = "api.example.org"
+
+
+def reported_versions(operator, what):
+    changes = (change for change in report_data(operator)["changes"] if change["what"] == what)
+    return {node: change["after"] for change in changes for node in change["nodes"]}
+
+
+def running_versions(model):
+    def tags(component):
+        images = {node.name: node.static_pods[component].image for node in model.control_planes}
+        return {name: image.rpartition(":")[2].removesuffix("-0") for name, image in images.items()}
+
+    kubelets = {name: str(node.kubelet.version) for name, node in model.nodes.items()}
+    return {"Control plane": tags("kube-apiserver"), "etcd": tags("etcd"), "kubelet": kubelets}
+
+
+def assert_versions_are_true(operator, before):
+    for what, versions in running_versions(operator.model).items():
+        changed = {node: version for node, version in versions.items() if version != before[what][node]}
+        assert reported_versions(operator, what) == changed, what
+
+
+async def test_a_stopped_upgrade_names_only_what_it_has_changed():
+    operator = Operator(sample(3, 1))
+    before, plan = running_versions(operator.model), await operator.plan(options=QUICK)
+    operator.model.faults.add(Fault(kind="action-fails", node="cp3", action="replace-control-plane", phase="write"))
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    assert set(reported_versions(operator, "kubelet")) == {"cp1", "cp2"}
+    assert_versions_are_true(operator, before)
+    golden.check(change_sections(stored_report(operator)))
+
+    await operator.apply(plan)
+    assert_versions_are_true(operator, before)
+    assert [(node["complete"], len(node["renewed"])) for node in report_data(operator)["certificates"]] == [
+        (True, 10)
+    ] * 3
+
+
+async def test_a_node_that_cannot_be_read_does_not_stop_the_run():
+    operator = Operator(sample(1, 0, AT))
+    plan = await planned(operator, replace(QUICK, same_version=True, renew_certificates=True))
+
+    def cut(event):
+        if str(getattr(event, "id", "")).endswith("/unmark-node"):
+            operator.model.nodes["cp1"].cut_until = operator.model.now + 1
+
+    operator.on_event = cut
+    await operator.apply(plan)
+    golden.check(change_sections(stored_report(operator)), "not read after")
+
+
+async def test_after_a_takeover_no_certificate_is_called_unchanged():
+    first = Operator(sample(3, 1))
+    before = running_versions(first.model)
+    fault = Fault(kind="client-kill", node="cp3", action="kubeadm-node")
+    plan = await first.plan_and_crash(fault, await first.plan(options=QUICK))
+    second = Operator(first.model, Folder(0, "second"), "second")
+    await second.apply(plan, stored_report(first).run)
+    sections = change_sections(stored_report(second))
+    golden.check(sections, "Other clients")
+    assert "not renewed" not in str(sections)
+    assert_versions_are_true(second, before)
+
+
+async def test_maintenance_names_packages_kernels_and_reboots():
+    operator = Operator(sample(1, 1, AT))
+    options = replace(QUICK, maintenance=Maintenance(updates="security"), same_version=True)
+    await operator.apply(await operator.plan("", options))
+    golden.check(change_sections(stored_report(operator)), "6.1.0-41-amd64")
+
+
+async def test_apply_and_the_report_count_the_same_nodes():
+    operator = Operator(sample(1, 2))
+    plan = await operator.plan(options=QUICK)
+    (hop,) = plan.hops
+    plan = replace(plan, hops=(replace(hop, stages=tuple(stage for stage in hop.stages if stage.stage != "workers")),))
+    *_, outcome = result_lines(plan, await operator.apply(plan))
+    assert report_data(operator)["nodes"] == {"done": 1, "planned": 1}
+    golden.check(outcome, "Upgraded 1 node ", "2 kubelets")
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+def test_what_an_earlier_release_did_not_record_is_not_called_none(release):
+    reports = (run_report_of("run", read_entries(file)) for file in release.glob("*/state/*/*/journal.jsonl"))
+    upgrades = [report for report in reports if report and "Drained" in change_sections(report)]
+    assert upgrades
+    for report in upgrades:
+        assert impact_sections(report)["Lost local data"] == ["not recorded"]
+        assert "not renewed" not in str(change_sections(report))
