@@ -7,7 +7,17 @@ import pytest
 import yaml
 
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from tests.node.real_control_plane import ADDRESS, FROM, KUBECTL, MANIFESTS, PATCHES, SETTINGS, TO, control_plane
+from tests.node.real_control_plane import (
+    ADDRESS,
+    FROM,
+    KEEP,
+    KUBECTL,
+    MANIFESTS,
+    PATCHES,
+    SETTINGS,
+    TO,
+    control_plane,
+)
 from tests.support import golden
 from tests.support.output import lines_with
 
@@ -165,3 +175,70 @@ def test_data_that_no_version_can_read_stops_the_run(cluster):
     done = cluster.trial()
     cluster.node.must(f"{ETCDCTL} del {key}")
     assert (done.code, bool(lines_with(done.text, "Failed: ", key))) == (1, True), done.text
+
+
+# Both directories are among kubeadm's own volumes.
+PKI_POLICY, OIDC_CA = "/etc/kubernetes/pki/audit-policy.yaml", "/usr/local/share/ca-certificates/sso.login.crt"
+KEY = "/etc/kubernetes/pki/apiserver.key"
+_CONFIRM = """. "${0%/*}/../lib/action.sh"
+include confirm-configuration
+confirm_tried_configuration etcd kube-apiserver
+"""
+
+
+@pytest.fixture
+def with_own_files(cluster):
+    """The API server has started with both files, and nothing has been tried."""
+    cluster.node.write(PKI_POLICY, yaml.safe_dump(POLICY))
+    cluster.node.must(f"install -D /etc/kubernetes/pki/front-proxy-ca.crt {OIDC_CA}; rm -rf {KEEP}")
+    oidc = {"oidc-issuer-url": "https://127.0.0.1:5556", "oidc-client-id": "kubernetes", "oidc-ca-file": OIDC_CA}
+    use(cluster, oidc | {"audit-policy-file": PKI_POLICY, "audit-log-path": "-"})
+    cluster.node.write("/bundle/actions/confirm.sh", _CONFIRM)
+    return cluster
+
+
+def without_forgetting(cluster, action):
+    """Unlike `act`, it keeps the results of earlier trials."""
+    return cluster.node.run(f"UPGRADE_CP_KEEP={KEEP} sh /bundle/actions/{action}")
+
+
+def test_a_trial_is_reused_and_confirmed_only_with_the_same_files(with_own_files):
+    cluster, again = with_own_files, f"try-control-plane.sh {TO} add-ons=stay"
+    assert cluster.trial().code == 0
+    cluster.node.write("/etc/kubernetes/pki/notes.txt", "no component reads this")
+    assert "the same settings passed" in without_forgetting(cluster, again).text
+    assert without_forgetting(cluster, "confirm.sh").text == ""
+    cluster.node.must(f"sed -i s/None/none/ {PKI_POLICY}")
+    for action in (again, "confirm.sh"):
+        done = without_forgetting(cluster, action)
+        assert (done.code, bool(lines_with(done.text, "Failed: ", TO, PKI_POLICY))) == (1, True), done.text
+
+
+def test_a_damaged_file_among_the_system_s_cas_is_not_excused(with_own_files):
+    with_own_files.node.write(OIDC_CA, "damaged")
+    done = with_own_files.trial()
+    assert (done.code, bool(lines_with(done.text, "Failed: ", OIDC_CA))) == (1, True), done.text
+
+
+def test_without_a_trial_the_running_version_judges_changed_files(with_own_files):
+    cluster = with_own_files
+    cluster.node.must(f"sed -i 2d {KEY}")
+    damaged = cluster.act("confirm")
+    cluster.node.must(f"kubeadm certs renew apiserver --config /init; cat /etc/kubernetes/pki/ca.crt >>{OIDC_CA}")
+    cluster.node.must(f"sed -i s/None/Metadata/ {PKI_POLICY}")
+    valid = cluster.act("confirm")
+    assert (damaged.code, bool(lines_with(damaged.text, "Failed: ", FROM, KEY))) == (1, True), damaged.text
+    assert (valid.code, "the running version starts" in valid.text) == (0, True), valid.text
+
+
+def test_changed_files_are_judged_with_an_external_etcd_too(with_own_files):
+    cluster = with_own_files
+    cluster.node.must(f"mv {MANIFESTS}/etcd.yaml /; sed -i s/None/none/ {PKI_POLICY}")
+    damaged = cluster.act("confirm")
+    cluster.node.must(f"sed -i s/none/Metadata/ {PKI_POLICY}")
+    valid = cluster.act("confirm")
+    cluster.node.must(f"mv /etcd.yaml {MANIFESTS}")
+    cluster.restart("etcd")
+    cluster.await_ready()
+    assert (damaged.code, bool(lines_with(damaged.text, "Failed: ", "does not start"))) == (1, True), damaged.text
+    assert (valid.code, "the running version starts" in valid.text) == (0, True), valid.text

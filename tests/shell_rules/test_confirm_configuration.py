@@ -15,6 +15,8 @@ NODE = """
 pids_of() { cat /pid; }
 is_ready() { [ ! -e /unready ]; }
 """
+_NOT_UNDER_TEST = """require_sandbox_image reboot_reasons server_of with_server restore_runtime_annotation
+    back_up_kubelet_config record_mounted_credentials include_package_family"""
 _OPENSSL = "openssl req -config /dev/null -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=x"
 NEW_PAIR = f"{_OPENSSL} -out {CERTIFICATE} -keyout {KEY}"
 NEW_CA = f"{_OPENSSL} -addext basicConstraints=CA:TRUE -keyout /dev/null >>{CAS}"
@@ -183,3 +185,19 @@ def test_openssl_judges_certificates_if_the_running_version_cannot_be_asked(shel
     shell.must(f"{change}; echo 3 >/validation")
     done = shell.run(CONFIRM)
     assert (done.code, done.failed) == (0 if valid else 1, not valid), done.text
+
+
+@pytest.mark.parametrize(
+    "action",
+    ["reboot-node always", "restart-kubelet v1.37.3 apt", "kubelet-via-endpoint lb 6443", "kubeadm-node none none"],
+)
+def test_actions_that_restart_components_without_an_exchange_confirm_first(shell, action):
+    shell.must(f"echo x >{POLICY}; echo 1 >/validation; mkdir -p /copy/actions; cp /sh/* /copy/actions")
+    shell.programs(kubelet="echo Kubernetes v1.37.3", kubeadm='[ "$1" != upgrade ] || record kubeadm "$@"')
+    shell.stub("before_etcd_stops quorum_holds")
+    for function in _NOT_UNDER_TEST.split():
+        shell.define(f"{function}() {{ :; }}")
+    shell.define("kubelet_binary() { echo /stand-ins/kubelet; }; running_kubelet() { echo Kubernetes v1.36.3; }")
+    shell.define("is_kubelet_wrapper() { false; }")
+    done = shell.act(*action.split())
+    assert (done.code, [call for call in done.calls if "daemon-reload" not in call]) == (1, [VALIDATION]), done.text
