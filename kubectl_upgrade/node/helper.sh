@@ -289,7 +289,8 @@ run() {
     # The first action of a run takes over what `prepare` has downloaded, but not its etcd snapshot, which may be days old.
     if ! is_repair "$run" && [ ! -e "$base/keep-$run" ] && [ -e "$base/keep-$prepare_run" ]; then
         rm -rf "$base/keep-$prepare_run/trial-snapshot"*
-        rm -f "$base/keep-$prepare_run/upload-list"
+        # Its own plan decides whether it uses uploads, and whether it is a rollback.
+        rm -f "$base/keep-$prepare_run/upload-list" "$base/keep-$prepare_run/rollback"
         mv "$base/keep-$prepare_run" "$base/keep-$run"
     fi
     mkdir -p "$base/keep-$run"
@@ -368,6 +369,8 @@ remove_leftovers() {
 $(grep '^action ' "$directory/start")
 EOF
         case $action in try-control-plane | forecast-drains | backup-etcd) has_leftovers=yes ;; esac
+        # Any action that restarts a component may have started a trial first.
+        [ ! -d "$keep/trial" ] || has_leftovers=yes
         if [ "$action" = backup-etcd ]; then
             id=${id:-${directory##*/upgrade-cp-}} # the rest of the unit's name starts with the run's ID
             # Append the backup's name to "$@", which is the only array in POSIX sh.

@@ -19,6 +19,7 @@ from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
 from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import (
+    CONFIRMATION,
     RESTART_KUBELET,
     STOP_OTHER_CONTAINERS,
     before_stop,
@@ -181,7 +182,7 @@ class KubeletViaEndpoint(Step):
     """
 
     def effects(self, site: Site) -> Effects:
-        return (file("/etc/kubernetes/kubelet.conf", "its server"), RESTART_KUBELET)
+        return (file("/etc/kubernetes/kubelet.conf", "its server"), *CONFIRMATION, RESTART_KUBELET)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         endpoint = configuration.control_plane_endpoint

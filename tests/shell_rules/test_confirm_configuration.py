@@ -158,6 +158,18 @@ def test_a_file_that_cannot_be_validated_stops_the_run_until_the_component_is_re
     assert shell.run(CONFIRM).code == 0
 
 
+@pytest.mark.parametrize(("reloads", "tried", "code"), [("false", False, 1), ("true", False, 0), ("false", True, 0)])
+def test_an_empty_etcd_does_not_validate_encryption_keys(shell, reloads, tried, code):
+    flags = f'--encryption-provider-config-automatic-reload={reloads}", "--encryption-provider-config'
+    shell.must(f"sed -i 's/--audit-policy-file/{flags}/' {MANIFESTS}/kube-apiserver.yaml")
+    start(shell)
+    shell.must(f"echo other keys >{POLICY}")
+    if tried:
+        pass_trial(shell)
+    done = shell.run(CONFIRM)
+    assert (done.code, actions(done)) == (code, [VALIDATION]), done.text
+
+
 def test_a_passed_trial_is_enough_if_the_running_version_cannot_be_asked(shell):
     shell.must(f"echo x >{POLICY}; echo 3 >/validation")
     pass_trial(shell)

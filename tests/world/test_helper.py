@@ -197,6 +197,17 @@ def test_a_release_removes_what_killed_backups_have_left(node: LocalNode) -> Non
     assert (node.base.parent / "removed").read_text() == "01234567-v1.35.4 ffffffff-v1.35.4\n"
 
 
+def test_a_run_is_not_a_rollback_because_one_was_prepared(local_node: LocalNode) -> None:
+    local_node.install()
+    kept = local_node.base / f"keep-{PREPARE_RUN_ID}"
+    kept.mkdir()
+    (kept / "rollback").touch()
+    answer(local_node, "fence", RUN, "1", OWNER)
+    answer(local_node, "start", RUN, "1", OWNER, UNIT, "print")
+    ended(local_node)
+    assert not list(local_node.base.glob("keep-*/rollback"))
+
+
 @pytest.mark.parametrize("run", [PREPARE_RUN_ID, RUN], ids=["released", "taken over"])
 def test_the_snapshot_of_a_trial_does_not_outlive_prepare(local_node: LocalNode, run: str) -> None:
     local_node.install()

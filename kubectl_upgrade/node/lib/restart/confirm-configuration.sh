@@ -70,7 +70,7 @@ accept_written_files() {
         head -n 1 "$passed_trial"
         sed 1d "$passed_trial" | while read -r hash path; do
             # A file that has changed after the start was written by somebody else, so the next restart has to notice it.
-            if printf '%s\n' "$unread" | grep -Fxq -e "$path"; then echo "$hash $path"; else echo "$path" | hash_files; fi
+            if printf '%s\n' "$unread" | grep -Fxq -e "$path"; then echo "$hash $path"; else printf '%s\n' "$path" | hash_files; fi
         done
     } >"$passed_trial.new" && commit_file "$passed_trial.new" "$passed_trial"
 }
@@ -93,31 +93,52 @@ confirm_configuration() {
             return 0
         fi
         info "checking that the control plane could start again, because these files have changed since it started: $files"
-        _validate "$changed" "$@"
+        _validate "$changed"
         printf '%s\n' "$hashes" | save_state validated || exit 1
     done
     fail "these files keep changing, so they cannot be validated: $files" "pause whatever writes them, then apply again"
 }
 
-# _validate CHANGED COMPONENT…: let the components themselves judge the files. Where they cannot, each file needs other evidence.
+# _validate CHANGED: let the components themselves judge the files. Where they cannot, each file needs other evidence.
 _validate() {
-    local changed="$1" output code component path
-    shift
-    output=$(UPGRADE_CP_CHANGED=$changed /bin/sh "${0%/*}/try-restart.sh" "$(printf '%s\n' "$changed" | sed -n '$s/ .*//p')")
+    local output code component path
+    output=$(UPGRADE_CP_CHANGED=$1 /bin/sh "${0%/*}/try-restart.sh" "$(printf '%s\n' "$1" | sed -n '$s/ .*//p')")
     code=$?
     if [ "$code" != "$exit_cannot_validate" ]; then
         printf '%s\n' "$output"
         [ "$code" = 0 ] || exit "$code"
-        return 0
+        _require_tried_encryption "$1"
+        return
     fi
     while read -r component path; do
-        grep -Fxqs -e "$(echo "$path" | hash_files)" "$passed_trial" || _live_files "$component" | is_usable_pem "$path" ||
-            fail "$path has changed since $component started, and cannot be validated: $(last_line "$output")" \
-                "check that $component can start with this file. Then restart it yourself (on this node: sudo kill $(pids_of "$component" | head -n 1)), and apply again; nothing was restarted"
+        _has_passed_trial "$path" || _live_files "$component" | is_usable_pem "$path" ||
+            _fail_unvalidated "$component" "$path" "$(last_line "$output")"
     done <<END
-$changed
+$1
 END
     info "these files are valid"
+}
+
+# _require_tried_encryption CHANGED: an API server without a key for its data starts on an empty etcd, but never becomes ready on the
+# real one. One that reloads the file is already using it.
+_require_tried_encryption() {
+    local path
+    path=$(host_path kube-apiserver "$(manifest_flag kube-apiserver encryption-provider-config)")
+    if printf '%s\n' "$1" | grep -Fxq "kube-apiserver $path" && ! _has_passed_trial "$path" &&
+        ! manifest_value kube-apiserver word | grep -Exq -e '--encryption-provider-config-automatic-reload(=true)?'; then
+        _fail_unvalidated kube-apiserver "$path" "only a trial shows whether its keys decrypt the stored data"
+    fi
+}
+
+# _has_passed_trial PATH
+_has_passed_trial() {
+    grep -Fxqs -e "$(printf '%s\n' "$1" | hash_files)" "$passed_trial"
+}
+
+# _fail_unvalidated COMPONENT PATH WHY
+_fail_unvalidated() {
+    fail "$2 has changed since $1 started, and cannot be validated: $3" \
+        "check that $1 can start with this file. Then restart it yourself (on this node: sudo kill $(pids_of "$1" | head -n 1)), and apply again; nothing was restarted"
 }
 
 # Join the lines on stdin with commas.
