@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from hashlib import sha256
 
-from kubectl_upgrade.engine.handlers.inspections import inspect
+from kubectl_upgrade.engine.remote.inspect import inspect
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
