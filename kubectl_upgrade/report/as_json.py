@@ -17,7 +17,6 @@ from kubectl_upgrade.report.node_changes import NodeChanges, node_changes
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.run_report import RunReport
 from kubectl_upgrade.report.stage_details import StageReview
-from kubectl_upgrade.report.times import TIME_COLUMNS
 from kubectl_upgrade.world import Json
 
 
@@ -53,10 +52,7 @@ def _report_data(report: RunReport) -> dict[str, Any]:
         "leftBehind": _left_behind(report.plan),
         "etcd": [{"since": at, "healthy": count, "members": members} for at, count in parts.pop("etcd")],
     }
-    parts["times"] = {
-        name: {kind: round(getattr(times, kind), 3) for kind in TIME_COLUMNS[1:]}
-        for name, times in report.times.items()
-    }
+    parts["times"] = {name: _plain(times) | {"total": times.total} for name, times in report.times.items()}
     differences = parts.pop("differences")
     return {**first, **parts, "differences": differences}
 
