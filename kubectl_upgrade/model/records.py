@@ -23,6 +23,8 @@ class RunRecord:
     """component → sha256:… of its manifest after this run's kubeadm wrote it"""
     stepped_back: tuple[str, ...] = ()
     """packages that an action of this run has reverted to their version from before the run"""
+    unfinished_replacement: bool = False
+    """an action has begun to replace the kubelet or the control plane, and neither kept nor reverted the new files"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,6 +10,7 @@ from kubectl_upgrade.repair import steps as repair_steps
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.report.repair_review import repair_stages
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT
 from kubectl_upgrade.steps.targets import WholeCluster
 
 
@@ -18,11 +19,11 @@ def node_scripts(plan: Plan | RepairPlan, node: str = "") -> dict[str, str]:
     control_plane = node in {"", *(target.name for target in plan.control_planes)}
     if isinstance(plan, RepairPlan):
         return scripts_for(_repair_actions(plan, node, control_plane=control_plane), facts=fact_names())
-    return scripts_for(
-        _actions(plan, node, control_plane=control_plane),
-        facts=FACTS,
-        families={target.packages for target in node_targets(plan) if node in {"", target.name}},
-    )
+    actions = list(_actions(plan, node, control_plane=control_plane))
+    if "lib/one-restart.sh" in scripts_for(actions):
+        actions.append(KEEP_REPLACEMENT.name)
+    families = {target.packages for target in node_targets(plan) if node in {"", target.name}}
+    return scripts_for(actions, facts=FACTS, families=families)
 
 
 def _actions(plan: Plan, node: str, *, control_plane: bool) -> Iterator[str]:

@@ -184,6 +184,7 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "allow-etcd-downgrade": (rollback.allow_etcd_downgrade, (r"3\.[0-9]{1,3}",)),
     "backup-etcd": (backups.backup_etcd, (_VERSION,)),
     "clean-kubelet-flags": (clean_kubelet_flags, ("pod-infra-container-image",)),
+    "end-replacement": (one_restart.end_replacement, ("keep|revert",)),
     "fetch-containerd": (containerd.fetch_containerd, (_BARE,)),
     "fetch-updates": (maintenance.fetch_updates, ("security|all",)),
     "forecast-drains": (forecast_drains, (_VERSION,)),
@@ -258,6 +259,7 @@ UNAVAILABLE = (
 _OPTIONAL = {
     "upload-files": r"[a-z0-9]+|[0-9a-f]{64},[0-9]+,.+|(image|package)=.+",
     "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?|all|unwatched",
+    "end-replacement": (one_restart.end_replacement, ("keep|revert",)),
     "fetch-containerd": r"sha256:[0-9a-f]{64}",
     **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",

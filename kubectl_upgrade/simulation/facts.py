@@ -192,7 +192,8 @@ def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
 def _run(_: ModelCluster, node: Node) -> list[str]:
     manifests = [f"manifest {component} {checksum}" for component, checksum in node.kept_manifests.items()]
     back = ["stepped-back kubelet"] if node.stepped_back else []
-    return [*node.records(), *manifests, *back]
+    unfinished = ["replacement unfinished"] if node.unfinished else []
+    return [*node.records(), *manifests, *back, *unfinished]
 
 
 def _printed(unit: Unit) -> list[str]:

@@ -1,7 +1,8 @@
 """Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted."""
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
@@ -33,6 +34,8 @@ _ENDED_AFTER, _KUBELET_ENDED_AFTER = 4, 0.5
 _GIVEN_UP_AFTER = 30
 # how long the components of an interrupted attempt, and new ones after a trial, get to become ready
 _RECOVERY_TIMEOUT, _READY_TIMEOUT = 30, 60
+# how long systemd waits for the components of an interrupted attempt; a real node has no such limit
+_WATCHED_SECONDS = 3600
 
 
 async def replace_control_plane(action: Action, version: str, patches: str, family: str, *emulated: str) -> None:
@@ -146,17 +149,52 @@ def _with_tag(manifest: Manifest, tag: str) -> Manifest:
     return f"{image.rpartition(':')[0]}:{tag}", f"sha256:{other}", emulated
 
 
+async def end_replacement(action: Action, how: str) -> None:
+    """Keep the components of an interrupted attempt if they are ready. Otherwise fail, or restore the old ones."""
+    if how == "revert":
+        await _finish_earlier(action)
+    elif not await _keep_earlier(action):
+        raise ActionFailedError(REFUSED, Tag.FAILED.line(_why_not_ready(action)))
+
+
 async def _finish_earlier(action: Action) -> None:
-    """Recover from an interrupted attempt: keep its new components if they are ready, else restore the old ones."""
-    earlier = action.node.unfinished
-    if earlier is None:
+    """Recover from an interrupted attempt: keep its components if they are ready, else restore the old ones."""
+    if action.node.unfinished is None:
         return
     async with action.phase("earlier"):
         action.log("an earlier attempt was interrupted")
-        if earlier.started and await _becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
-            _close_exchange(action)
-        else:
+        if not await _keep_earlier(action):
             await _restart(action, list(action.node.static_pods), put_back=True)
+
+
+async def _keep_earlier(action: Action) -> bool:
+    await _resume_kubelet(action)
+    if action.node.unfinished is not None and not await _becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
+        return False
+    _close_exchange(action)
+    return True
+
+
+async def _resume_kubelet(action: Action) -> None:
+    """A kubelet that starts after its action has died first restores the old files."""
+    node = action.node
+    if node.unfinished is not None and not node.unfinished.started:
+        stopped = [component for component in node.static_pods if not node.running(component)]
+        await _stop_and_start(action, stopped, put_back=True)
+
+
+async def _finish_by_systemd(action: Action) -> None:
+    """What the node does by itself after the action has ended, unless another action takes that over."""
+    node, interrupted = action.node, action.node.unfinished
+    await asyncio.sleep(1)
+    if node.running_unit is None:
+        await _resume_kubelet(action)
+    for _ in range(_WATCHED_SECONDS // 10):
+        if node.unfinished is not interrupted:
+            return
+        if node.running_unit is None and _is_ready(action):
+            _close_exchange(action)
+        await asyncio.sleep(10)
 
 
 async def _becomes(condition: Callable[[], bool], seconds: int) -> bool:
@@ -172,6 +210,13 @@ def _is_ready(action: Action) -> bool:
     return node.kubelet.active and all(map(node.running, node.static_pods)) and _has_quorum(action)
 
 
+def _why_not_ready(action: Action) -> str:
+    node = action.node
+    if not node.kubelet.active:
+        return "kubelet does not stay up"
+    return f"{next((name for name in node.static_pods if not node.running(name)), 'etcd')} is not ready in time"
+
+
 def _has_quorum(action: Action) -> bool:
     return not action.node.etcd_member or bool(action.cluster.etcd_members_up())
 
@@ -180,6 +225,17 @@ def _close_exchange(action: Action) -> None:
     closed, action.node.unfinished = action.node.unfinished, None
     if closed is not None and closed.certificates:
         action.node.certificates_made = action.cluster.now
+
+
+@contextmanager
+def _watched_by_systemd(action: Action) -> Iterator[None]:
+    node = action.node
+    try:
+        yield
+    except (ActionFailedError, asyncio.CancelledError) as error:
+        if node.unfinished is not None and (isinstance(error, ActionFailedError) or action.unit.stopped):
+            node.work.append(action.cluster.spawn(_finish_by_systemd(action)))
+        raise
 
 
 async def _exchange(
@@ -199,22 +255,31 @@ async def _exchange(
         keep_manifests(node)
         return
     restarted = list(node.static_pods) if new_kubelet or certificates else changed
-    async with action.phase("exchange"):
-        if "etcd" in restarted:
-            await require_quorum(action, "restart this control plane")
-        node.unfinished = before = Unfinished.of(node)
-        for name in changed:
-            node.static_pods[name].manifest = manifests[name]
-        if kubelet is not None:
-            node.kubelet_package = node.kubelet_package or node.packages["kubelet"]
-            node.packages["kubelet"] = kubelet
-            # the backup has the files that a control plane is restored to
-            if kubelet > node.kubelet.version or not node.control_plane:
-                renew_kubelet_settings(action, kubelet)
-                node.kubelet.kubeadm_flags += _returned_flags(node, kubelet)
+    with _watched_by_systemd(action):
+        async with action.phase("exchange"):
+            if "etcd" in restarted:
+                await require_quorum(action, "restart this control plane")
+            node.unfinished = before = Unfinished.of(node)
+            for name in changed:
+                node.static_pods[name].manifest = manifests[name]
+            if kubelet is not None:
+                node.kubelet_package = node.kubelet_package or node.packages["kubelet"]
+                node.packages["kubelet"] = kubelet
+                # the backup has the files that a control plane is restored to
+                if kubelet > node.kubelet.version or not node.control_plane:
+                    renew_kubelet_settings(action, kubelet)
+                    node.kubelet.kubeadm_flags += _returned_flags(node, kubelet)
+        await _restart_or_revert(action, before, restarted, certificates=certificates is not False)
+    _close_exchange(action)
+    keep_manifests(node)
+    action.log(f"{node.packages['kubelet']} is ready")
+
+
+async def _restart_or_revert(action: Action, before: Unfinished, restarted: list[str], *, certificates: bool) -> None:
+    node = action.node
     async with action.phase("restart"):
         refusal = await _restart(action, restarted)
-        node.unfinished = replace(before, started=True, certificates=certificates is not False)
+        node.unfinished = replace(before, started=True, certificates=certificates)
     if refusal is not None:
         await action.takes(_GIVEN_UP_AFTER)
         await _restart(action, list(node.static_pods), put_back=True)
@@ -223,9 +288,6 @@ async def _exchange(
         # The old components would have no quorum either, so the exchange stays open.
         silent = [other.name for other in action.cluster.control_planes if not (other.up and other.running("etcd"))]
         raise ActionFailedError(REFUSED, Tag.FAILED.line(f"etcd has no quorum: no answer from {' '.join(silent)}"))
-    _close_exchange(action)
-    keep_manifests(node)
-    action.log(f"{node.packages['kubelet']} is ready")
 
 
 def _returned_flags(node: Node, target: Version) -> list[str]:

@@ -117,9 +117,8 @@ class InstallContainerd(ContainerdStep):
         yield file("/var/backups/upgrade-cp-containerd.tar*", "the old files")
         if site.is_control_plane:
             yield from before_stop(site.configuration, restarts_components=False)
-        yield file("/etc/systemd/system/*upgrade-cp-containerd.service", "temporary")
         yield command("systemctl daemon-reload")
-        yield command("systemctl {stop,start} {kubelet,upgrade-cp-containerd.service}")
+        yield command("systemctl {stop,start} kubelet")
         yield file("*bin/{containerd*,ctr,runc}")
         yield file("*/systemd/system/containerd.service")
         yield command("systemctl {reset-failed,restart} containerd")

@@ -3,8 +3,12 @@
 from dataclasses import dataclass, fields
 
 from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.targets import NodeTarget
+
+# `abort` runs these after an interrupted replacement. Their limits exceed the waits for the components to become ready.
+KEEP_REPLACEMENT = Action("end-replacement", ("keep",), 3600)
+REVERT_REPLACEMENT = Action(KEEP_REPLACEMENT.name, ("revert",), 3600)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -34,7 +34,7 @@ async def stopped(options=OPTIONS, *, node="", step="", control_planes=3):
 @pytest.mark.slow
 async def test_half_the_control_planes_are_upgraded():
     operator = await stopped(node="cp1", step="kubeadm-apply")
-    golden.check((await operator.abort())[-8:], "cp1", "cp2", "cp3")
+    golden.check((await operator.abort())[-9:], "cp1", "cp2", "cp3")
 
 
 @pytest.mark.slow
@@ -76,9 +76,9 @@ async def test_a_rollback_has_restored_the_config_maps_only():
     operator.limits = Limits(pause_after="configuration")
     with pytest.raises(StoppedError):
         await operator.apply((await plan_rollback(simulated_world(operator.model, operator.folder), OPTIONS)).plan)
-    golden.check((await operator.abort())[-6:], "--to", "v1.37.3", "ConfigMaps")
+    golden.check((await operator.abort())[-7:], "--to", "v1.37.3", "ConfigMaps")
 
 
 async def test_nothing_was_changed_yet():
     operator = await stopped(node="cp1", step="backup-etcd", control_planes=1)
-    golden.check((await operator.abort())[-2:], "--to", "ConfigMaps", "kube-proxy")
+    golden.check((await operator.abort())[-3:], "--to", "ConfigMaps", "kube-proxy")

@@ -33,14 +33,14 @@ SYSTEMCTL = """\
 case "$*" in
     "show keepalived"*) [ -e /keepalived ] && echo running || echo dead ;;
     "stop keepalived") rm /keepalived ;;
-    "start keepalived") [ -e /var/lib/upgrade-cp/virtual-ip/suspended ] || touch /keepalived ;;
-    "start upgrade-cp-virtual-ip.service") [ ! -e /no-unit ] ;;
+    "start keepalived") [ -e /var/lib/upgrade-cp/resume-virtual-ip/suspended ] || touch /keepalived ;;
+    "restart upgrade-cp-resume-virtual-ip.service") [ ! -e /no-unit ] ;;
     is-system-running) cat /system ;;
 esac
 """
 ACTION = f"UPGRADE_CP_KEEP={KEEP}; lib=/srv/lib; . $lib/action.sh; . $lib/before-stop.sh"
-UNIT = "$(sed -n 's/^ExecStart=//p' /etc/systemd/system/multi-user.target.wants/upgrade-cp-virtual-ip.service)"
-LEFT = "find /etc -name '*upgrade-cp*'; find /var/lib/upgrade-cp -name virtual-ip"
+UNIT = "$(sed -n 's/^ExecStart=//p' /etc/systemd/system/multi-user.target.wants/*-virtual-ip.service)"
+LEFT = "find /etc -name '*upgrade-cp*'; find /var/lib/upgrade-cp -name resume-virtual-ip"
 
 
 @pytest.fixture(params=["vip.yaml", "keepalived.service"])
@@ -125,7 +125,7 @@ def test_the_unit_resumes_what_a_dead_action_has_suspended(holder: Machine, stat
     assert holder.must(LEFT) == ""
 
 
-@pytest.mark.parametrize("state", ["adopt_suspension", "echo stopping >/system"], ids=["an action", "a shutdown"])
+@pytest.mark.parametrize("state", ["take_over_suspension virtual-ip", "echo stopping >/system"])
 def test_the_unit_waits_for(holder: Machine, state: str) -> None:
     holder.must(f"{ACTION}; move_virtual_ip")
     assert holder.must(f"{ACTION}; {state}; timeout 2 {UNIT}; echo $?") == "124\n"

@@ -4,10 +4,11 @@ import pytest
 
 GUARD = "/var/lib/upgrade-cp/containerd"
 UNITS = "/etc/systemd/system"
-UNIT = "upgrade-cp-containerd.service"
+UNIT = "upgrade-cp-resume-containerd.service"
 REPLACED = "start_guard && set_restore_point && exchange_files"
 RELOAD = "systemctl daemon-reload"
-RELEASE = ["systemctl start --no-block kubelet", RELOAD]
+ASK = "systemctl is-system-running"
+RELEASE = "systemctl start --no-block kubelet"
 BOOT, WATCH = (f"$(sed -n 's/^{key}=//p' {UNITS}/*.wants/{UNIT})" for key in ("ExecStartPre", "ExecStart"))
 
 
@@ -23,15 +24,12 @@ def installed(shell):
     return shell.must("cat /opt/containerd")
 
 
-def test_the_guard_and_its_restore_point_are_on_disk_before_they_are_needed(shell):
-    done = shell.run("start_guard && owner_is_running $guard && set_restore_point")
-    assert done.code == 0
-    files = " ".join(f"{GUARD}/{name}" for name in ("containerd-guard.sh", "files", "open", "put-back.sh"))
-    assert done.calls == [
-        f"systemctl stop {UNIT}",
-        f"sync -d {files} {GUARD} /var/lib/upgrade-cp",
-        f"sync -d {UNITS}/{UNIT} {UNITS} {UNITS}/multi-user.target.wants",
-        *(RELOAD, f"systemctl start {UNIT}", "sync -d /opt", f"sync -d {GUARD}/files {GUARD}"),
+def test_the_restore_point_is_on_disk_and_is_restored_before_containerd_starts(shell):
+    assert shell.run("start_guard").code == 0
+    assert "Before=containerd.service kubelet.service" in shell.files(UNITS)[UNIT]
+    assert shell.run("set_restore_point").calls == [
+        "sync -d /opt",
+        f"sync -d {GUARD}/files {GUARD} /var/lib/upgrade-cp",
     ]
 
 
@@ -39,37 +37,35 @@ def test_the_guard_restores_containerd_when_the_action_has_died(shell):
     shell.run(REPLACED)
     done = shell.run(WATCH)
     restart = [RELOAD, "systemctl reset-failed containerd", "systemctl restart containerd"]
-    assert (done.code, done.calls) == (0, ["sync -d /opt", *restart, f"sync -d {GUARD}", *RELEASE])
+    assert (done.code, done.calls) == (0, [ASK, "sync -d /opt", *restart, f"sync -d {GUARD}", RELEASE])
     assert shell.files("/opt") == {"containerd": "old"}
     assert shell.files(UNITS) == {}
     assert not shell.exists(GUARD)
 
 
 def test_nothing_is_replaced_without_a_guard_and_a_restore_point(shell):
-    shell.spy("cp mkdir cat ln")
-    writes = ("cp *", "mkdir *", "cat", "ln -sf *", "sync *open *", "sync *wants", "sync -d /opt")
-    for failing in (*writes, RELOAD, "systemctl start *"):
-        assert shell.run(f"{REPLACED}; echo $?; mkdir -p {UNITS}/multi-user.target.wants", failing).text == "1"
+    for failing in ("systemctl restart *", "sync -d /opt"):
+        assert shell.run(f"{REPLACED}; echo $?", failing).text == "1"
         assert not shell.exists(f"{GUARD}/armed")
     assert installed(shell) == "old"
 
 
-@pytest.mark.parametrize("file", ["open", "armed"])
-def test_the_action_learns_of_a_file_that_cannot_be_created(shell, file):
-    assert shell.run(f"mkdir $guard/{file}; {REPLACED} || exit 42").code == 42
+def test_the_action_learns_of_a_restore_point_that_cannot_be_created(shell):
+    assert shell.run(f"mkdir $guard/armed; {REPLACED} || exit 42").code == 42
 
 
-def test_the_guard_changes_nothing_while_the_action_runs(shell):
-    shell.programs(sleep=f"record sleep; rm {GUARD}/open || kill $PPID")
-    done = shell.run(f"{REPLACED} && : >/calls && {BOOT} && {WATCH}; exit $?")
-    assert (done.code, done.calls, installed(shell)) == (0, ["sleep"], "new")
+def test_the_action_removes_the_guard_once_the_kubelet_has_started(shell):
+    assert shell.run(f"{REPLACED} && restore_and_remove_guard", RELEASE).code == 1
+    assert shell.exists(f"{UNITS}/{UNIT}")
+    assert shell.run("restore_and_remove_guard").code == 0
+    assert (shell.files(UNITS), installed(shell)) == ({}, "old")
 
 
 def test_files_that_have_passed_their_test_are_kept(shell):
     shell.spy("rm")
     assert shell.run(f"{REPLACED}; keep_current_files", "rm *armed").code == 1
     assert shell.run("keep_current_files").code == 0
-    assert shell.run(f"{BOOT} && {WATCH}").calls == RELEASE
+    assert shell.run(f"{BOOT} && {WATCH}").calls == [ASK, ASK, RELEASE]
     assert shell.files("/opt") == {"containerd": "new"}
 
 
@@ -79,13 +75,12 @@ def test_after_a_boot_containerd_needs_a_restart_only_if_it_already_runs(shell, 
     done = shell.run(BOOT, "" if running else "systemctl is-active *")
     assert (done.code, installed(shell)) == (0, "old")
     assert RELOAD in done.calls
-    assert "restored" in done.text
     assert shell.exists(f"{GUARD}/armed") == running
 
 
 def test_the_guard_stays_until_it_has_succeeded(shell):
     shell.run(REPLACED)
-    for command, failing in [(BOOT, "sync *"), (BOOT, RELOAD), (WATCH, "sync *"), (WATCH, RELEASE[0])]:
+    for command, failing in [(BOOT, "sync *"), (BOOT, RELOAD), (WATCH, "sync *"), (WATCH, RELEASE)]:
         done = shell.run(command, failing)
         assert (done.code, done.called[-1]) == (1, failing.split()[0])
         assert shell.exists(f"{UNITS}/{UNIT}")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.shell_rules.shell import MANIFESTS
+from tests.shell_rules.shell import KEEP, MANIFESTS
 
 POD = "/var/lib/kubelet/pods/0b7e7dcd-4e6f-4a0c-8f0e-1f8e6f1f2a11"
 MOUNTS = f"""
@@ -18,8 +18,9 @@ starts=0 ready=0 exits=999
 local_apiserver() { echo https://cp1; }
 call_api() { [ "${4##*/}" != inline ] && [ $clock -ge $ready ] && record "read ${4##*/} at $clock"; }
 pids_of() { [ $clock -lt $starts ] || [ $clock -ge $exits ] || echo 7; }
-kubelet_property() { echo 4711; }
-kill() { record "kill $* at $clock"; }
+watchdog=infinity
+kubelet_property() { echo "$watchdog"; }
+systemctl() { [ "$1 $3" = "kill kubelet" ] && record "${2#--signal=} at $clock"; }
 """
 
 
@@ -27,31 +28,31 @@ kill() { record "kill $* at $clock"; }
 def _node(shell):
     shell.include("mounted-volumes")
     shell.define(NODE)
-    shell.write({"/mounts": MOUNTS, f"{MANIFESTS}/etcd.yaml": ""})
+    shell.write({"/mounts": MOUNTS, f"{MANIFESTS}/etcd.yaml": "", f"{KEEP}/exchange/files": ""})
 
 
-def restart(shell, times):
-    done = shell.run(f"note_mounted_volumes; true >/calls; {times}; pause_kubelet_for_volumes")
+def restart(shell, times, function="pause_kubelet_for_volumes"):
+    done = shell.run(f"note_mounted_volumes; true >/calls; {times}; {function}")
     assert done.code == 0
     return done
 
 
 def test_the_kubelet_is_paused_from_the_start_of_the_api_server_until_it_may_read_its_volumes(shell):
     assert restart(shell, "starts=10 ready=20").calls == [
-        "kill -STOP 4711 at 10",
+        "STOP at 10",
         "read db at 20",
         "read pvc-4711 at 20",
-        "kill -CONT 4711 at 20",
+        "CONT at 20",
     ]
 
 
 def test_it_continues_if_the_api_server_exits(shell):
-    assert restart(shell, "starts=10 ready=999 exits=15").calls == ["kill -STOP 4711 at 10", "kill -CONT 4711 at 15"]
+    assert restart(shell, "starts=10 ready=999 exits=15").calls == ["STOP at 10", "CONT at 15"]
 
 
 def test_it_continues_with_a_warning_if_it_is_never_authorized(shell):
     done = restart(shell, "ready=999")
-    assert done.calls == ["kill -STOP 4711 at 0", "kill -CONT 4711 at 30"]
+    assert done.calls == ["STOP at 0", "CONT at 30"]
     assert "unmount" in done.text
 
 
@@ -62,3 +63,38 @@ def test_it_is_not_paused_before_it_has_started_the_api_server(shell):
 def test_it_is_not_paused_on_a_node_without_volumes(shell):
     shell.write({"/mounts": MOUNTS.splitlines()[1]})
     assert not restart(shell, "ready=20").calls
+
+
+@pytest.mark.parametrize(
+    ("watchdog", "continued"), [("0", 30), ("26s", 10), ("46s 500ms", 20), ("1min 6s", 30), ("1h", 30)]
+)
+def test_the_pause_ends_before_the_watchdog_would_abort_the_kubelet(shell, watchdog, continued):
+    assert restart(shell, f"ready=999 watchdog='{watchdog}'").calls == ["STOP at 0", f"CONT at {continued}"]
+
+
+def test_a_very_short_watchdog_allows_no_pause(shell):
+    done = restart(shell, "ready=999 watchdog=5s")
+    assert not done.calls
+    assert "WatchdogSec" in done.text
+
+
+@pytest.mark.parametrize(
+    ("state", "continued"),
+    [
+        ("ready=15; echo 40", 15),
+        ("ready=999; echo 20", 20),
+        ("ready=999; echo 300", 30),
+        ("clock=50 ready=999; echo 40", 50),
+    ],
+    ids=["authorized", "its own end", "a slow node", "overdue"],
+)
+def test_an_interrupted_pause_is_finished(shell, state, continued):
+    calls = restart(shell, f"{state} >$exchange/paused-until", "finish_kubelet_pause").calls
+    assert [call for call in calls if not call.startswith("read")] == [f"CONT at {continued}"]
+
+
+def test_a_pause_that_had_not_begun_is_made_up_for_unless_the_node_has_rebooted(shell):
+    late = restart(shell, "starts=10 ready=999", "finish_kubelet_pause")
+    assert late.calls == ["CONT at 0", "STOP at 10", "CONT at 40"]
+    rebooted = restart(shell, "rm $exchange/paused-until; true >/mounts; ready=999", "finish_kubelet_pause")
+    assert rebooted.calls == ["CONT at 0"]

@@ -6,12 +6,13 @@ from tests.shell_rules.shell import KEEP, MANIFESTS
 
 EXCHANGE = f"{KEEP}/exchange"
 STUBS = """prepare_exchange open_exchange exchange_files all_exchanged undo_exchange keep_after_power_cut
-    close_exchange remove_exchange before_etcd_stops quorum_holds move_virtual_ip resume_virtual_ip adopt_suspension
+    close_exchange remove_exchange before_etcd_stops quorum_holds move_virtual_ip resume_virtual_ip
     hold_connections resume_hold release_connections stop_all_except_etcd stop_component record_mounted_credentials
-    record_manifest_hashes restart_stale_pods"""
+    record_manifest_hashes restart_stale_pods end_suspension finish_kubelet_pause"""
 # A manifest contains only its image. `unready` says how many waits fail.
 NODE = """
 risk=cp2-is-down unready=0 symptom='kube-scheduler exits' stored='"storageVersion":"3.6.0"' clock=100
+kubelet_state=active
 manifest_image() { cat "${2:-$manifests/$1.yaml}"; }
 local_components() { echo etcd kube-apiserver kube-scheduler; }
 running_kubelet() { echo Kubernetes v1.36.3; }
@@ -20,6 +21,9 @@ find_pod_logs() { echo /logs; }
 unidentified_component() { [ "$pod_logs" = /logs ] || echo wrong-logs; }
 await_components() { record await_components "$1"; sleep; why=$symptom; unready=$((unready - 1)); [ $unready -lt 0 ]; }
 find_member() { member=; }
+begin_suspension() { record begin_suspension "$1"; }
+take_over_suspension() { [ -e "/suspended-$1" ] && record take_over_suspension "$1"; }
+kubelet_property() { echo "$kubelet_state"; }
 has_sandbox_image() { why=no-image fix=import-it; [ ! -e /no-image ]; }
 await_member() { status=$stored; }
 etcdctl() { echo "$stored"; }
@@ -28,7 +32,8 @@ query_member() { [ "$1" = up/version ]; }
 """
 ALL = "etcd kube-apiserver kube-scheduler"
 START = ["systemctl reset-failed kubelet", "systemctl start kubelet"]
-CLOSE = ["release_connections", "close_exchange"]
+OPEN = ["begin_suspension replacement", "open_exchange"]
+CLOSE = ["release_connections", "close_exchange", "end_suspension replacement"]
 FINISH = ["record_manifest_hashes", "resume_virtual_ip", "restart_stale_pods"]
 REMOVE = f"remove_exchange {EXCHANGE}"
 UNDO = f"undo_exchange {EXCHANGE}"
@@ -63,7 +68,7 @@ def test_etcd_stops_last_and_after_a_second_check_of_the_quorum(shell):
     done = shell.run("replace_files /new")
     assert done.calls == [
         *("prepare_exchange /new", f"keep_after_power_cut {MANIFESTS}/etcd.yaml", "record_mounted_credentials"),
-        *("before_etcd_stops", "open_exchange", *stop("etcd kube-apiserver"), "quorum_holds", "stop_component etcd 8"),
+        *("before_etcd_stops", *OPEN, *stop("etcd kube-apiserver"), "quorum_holds", "stop_component etcd 8"),
         *("exchange_files", *START, "await_components 300", *CLOSE, *FINISH),
     ]
     assert (done.code, len(done.text.splitlines())) == (0, 1)
@@ -75,8 +80,8 @@ def test_etcd_stops_last_and_after_a_second_check_of_the_quorum(shell):
 @pytest.mark.parametrize(
     ("component", "calls"),
     [
-        ("kube-apiserver", ["move_virtual_ip", "open_exchange", *stop("kube-apiserver")]),
-        ("kube-scheduler", ["open_exchange", "systemctl stop kubelet", "stop_all_except_etcd kube-scheduler"]),
+        ("kube-apiserver", ["move_virtual_ip", *OPEN, *stop("kube-apiserver")]),
+        ("kube-scheduler", [*OPEN, "systemctl stop kubelet", "stop_all_except_etcd kube-scheduler"]),
     ],
 )
 def test_other_components_restart_without_etcd(shell, component, calls):
@@ -152,9 +157,10 @@ def test_which_components_restart(shell, path, state, restarting):
         ("3.6.9-0", "unidentified_component() { echo $2; }", "", "kube-apiserver"),
         ("3.6.9-0", ":", "before_etcd_stops", "cp2-is-down"),
         ("3.7.0-0", ":", "keep_after_power_cut *", f"{EXCHANGE}/files"),
+        ("3.6.9-0", ":", "begin_suspension *", "upgrade-cp-resume-replacement"),
         ("3.5.9-0", ":", "", "allow-etcd-downgrade"),
     ],
-    ids=["foreign process", "no quorum", "full disk", "unprepared downgrade"],
+    ids=["foreign process", "no quorum", "full disk", "no unit", "unprepared downgrade"],
 )
 def test_a_refusal_stops_nothing(shell, tag, state, failing, named):
     stage(shell, "etcd", f"etcd:{tag}")
@@ -246,13 +252,64 @@ def test_only_readiness_decides_and_other_failures_are_reported(shell, failing):
 
 
 def test_an_interrupted_attempt_is_kept_only_if_it_is_complete_and_ready(shell):
-    assert shell.run("recover_exchange").calls == ["adopt_suspension", REMOVE]
+    stage(shell, "kube-scheduler")
+    assert shell.run("recover_exchange").calls == [REMOVE]
     shell.write({f"{EXCHANGE}/open": ""})
-    begin = ["adopt_suspension", "resume_hold", "all_exchanged"]
-    revert = ["move_virtual_ip", *stop(ALL), "stop_component etcd 8", UNDO, *START, "await_components 300", CLOSE[0]]
+    begin = ["resume_hold", "finish_kubelet_pause", "all_exchanged"]
+    revert = [OPEN[0], "move_virtual_ip", *stop(ALL), "stop_component etcd 8", UNDO, *START, "await_components 300"]
+    revert += CLOSE
     assert shell.run("recover_exchange").calls == [*begin, "await_components 30", *CLOSE]
-    assert shell.run("unready=1; recover_exchange").calls == [*begin, "await_components 30", *revert, *CLOSE]
-    assert shell.run("recover_exchange", "all_exchanged").calls == [*begin, *revert, *CLOSE]
+    assert shell.run("unready=1; recover_exchange").calls == [*begin, "await_components 30", *revert]
+    assert shell.run("none_exchanged() { false; }; recover_exchange", "all_exchanged").calls == [*begin, *revert]
+
+
+def test_healthy_components_stay_if_the_attempt_had_replaced_no_file(shell):
+    stage(shell, "kube-scheduler")
+    shell.write({f"{EXCHANGE}/open": ""})
+    assert after(shell.run("recover_exchange", "all_exchanged"), "await_components 30") == CLOSE
+
+
+def test_components_that_are_still_starting_get_the_rest_of_their_timeout(shell):
+    shell.write({f"{EXCHANGE}/open": ""})
+    done = shell.run("date() { echo 1100; }; touch -d @1000 $exchange/started; recover_exchange")
+    assert "await_components 200" in done.calls
+
+
+def test_the_next_attempt_continues_a_kubelet_that_systemd_has_paused(shell):
+    """The kubelet has restored the old files, so the exchange is no longer open."""
+    shell.write({"/suspended-replacement": "", "/suspended-virtual-ip": ""})
+    taken = ["take_over_suspension virtual-ip", "take_over_suspension replacement"]
+    assert shell.run("recover_exchange").calls[:4] == [*taken, "resume_hold", "finish_kubelet_pause"]
+    done = shell.run("unready=1; recover_exchange")
+    assert done.failed
+    assert "undo_exchange" not in done.called
+
+
+@pytest.mark.parametrize(("state", "starts"), [("active", []), ("inactive", START), ("deactivating", START)])
+def test_systemd_resumes_the_kubelet_and_keeps_the_new_files_once_they_are_ready(shell, state, starts):
+    shell.write({f"{EXCHANGE}/open": ""})
+    done = shell.run(f"kubelet_state={state} unready=2; finish_interrupted_restart")
+    waits = ["all_exchanged", "await_components 30"] * 3
+    assert (done.code, done.calls) == (0, [*starts, "finish_kubelet_pause", *waits, "close_exchange"])
+
+
+def test_systemd_leaves_the_files_alone_that_the_kubelet_has_restored(shell):
+    shell.write({f"{EXCHANGE}/open": ""})
+    done = shell.run("await_components() { rm $exchange/open; }; finish_interrupted_restart")
+    assert (done.code, done.calls) == (0, ["finish_kubelet_pause", "all_exchanged"])
+
+
+@pytest.mark.parametrize(
+    ("how", "unready", "code", "reverts"),
+    [("keep", 0, 0, False), ("keep", 1, 1, False), ("revert", 0, 0, False), ("revert", 1, 0, True)],
+)
+def test_abort_restarts_only_on_request_and_only_what_is_not_ready(shell, how, unready, code, reverts):
+    shell.write({f"{EXCHANGE}/open": ""})
+    shell.define(f"unready={unready}")
+    done = shell.act("end-replacement", how)
+    assert (done.code, "systemctl stop kubelet" in done.calls) == (code, reverts)
+    assert ("close_exchange" in done.calls) == (code == 0)
+    assert done.called.count("await_components") == 1 + reverts
 
 
 @pytest.mark.parametrize(("slowest", "timeout"), [(11, "60"), (100, "500")])

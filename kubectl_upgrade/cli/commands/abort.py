@@ -47,6 +47,8 @@ def abort(
     """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
 
     Nodes keep their current versions. The output lists them, and the commands to continue or roll back.
+    Only a node whose replacement was interrupted, and whose components do not become ready, is restarted with its
+    previous files. abort announces that, and waits for it.
     It also stops a running trial or drain forecast, including one that `prepare` has started.
     """
     del yes

@@ -20,6 +20,7 @@ from kubectl_upgrade.engine.cleanup.undo import (
     undo_emulation,
     undo_pin,
 )
+from kubectl_upgrade.engine.cleanup.unfinished_replacement import end_replacement
 from kubectl_upgrade.engine.gates.result import ensure_comparison
 from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
@@ -34,7 +35,7 @@ from kubectl_upgrade.model.continuing import where_the_plan_is
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
-from kubectl_upgrade.model.records import RunRecord, UnitRecord
+from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.steps.targets import NodeTarget, machine
@@ -162,12 +163,17 @@ async def abort_run(run: Run, without: frozenset[str]) -> None:
     runs on a node, LockedError if a fence shows that another client took the run over.
     """
     targets = await remaining_nodes(run)
+    reachable = [target for target in targets if target.name not in without]
+    unfinished: set[str] = set()
     # in parallel: a run that prepares nodes has worked on all of them
-    await run_limited(partial(_require_idle, run), [target for target in targets if target.name not in without])
+    await run_limited(partial(_require_idle, run, unfinished), reachable)
     gone = {node.name for node in run.plan.control_planes} - {target.name for target in targets}
     await fence_control_planes(run, without | gone)
     await announce_ending(run, "aborted")
     run.campaign = run.campaign and run.campaign.continued_manually()
+    for target in reachable:  # one at a time, and before any of them is uncordoned
+        if target.name in unfinished:
+            await end_replacement(run, target)
     await run_limited(partial(_restore_node, run, without), targets)
     await cancel_etcd_downgrade(run, without | gone)
     await return_settings(run, without | gone)
@@ -180,13 +186,17 @@ async def abort_run(run: Run, without: frozenset[str]) -> None:
     await report_remaining_state(run, targets, without)
 
 
-async def _require_idle(run: Run, target: NodeTarget) -> None:
+async def _require_idle(run: Run, unfinished: set[str], target: NodeTarget) -> None:
+    """Also add the node's name to `unfinished` if the replacement of its components was interrupted."""
     try:
-        running = await _running_on(run, target)
+        record = await _record_of(run, target)
     except StepError:
         if await may_end_without(run, target):
             return
         raise
+    if record.unfinished_replacement and record.run == run.fence.run:
+        unfinished.add(target.name)
+    running = next((unit for unit in record.units if unit.state == "running"), None)
     if running and is_running_trial(running):
         await fence_node(run, target)
         if await end_trial(run.world, machine(target), run.fence, running.unit):
@@ -199,15 +209,14 @@ async def _require_idle(run: Run, target: NodeTarget) -> None:
         raise StepError(f"{running.unit} is still running on {target.name}; nothing was changed", fix)
 
 
-async def _running_on(run: Run, target: NodeTarget) -> UnitRecord | None:
-    """The unit that is running on the node, or None."""
+async def _record_of(run: Run, target: NodeTarget) -> RunRecord:
     record = await run_record(run, target)
     if not isinstance(record, RunRecord):
         raise StepError(
             f"{target.name}: the state of its actions could not be read: {record.reason}",
             fix=f"run abort again when it is reachable; {abort_without(target.name)}",
         )
-    return next((unit for unit in record.units if unit.state == "running"), None)
+    return record
 
 
 async def _restore_node(run: Run, without: frozenset[str], target: NodeTarget) -> None:

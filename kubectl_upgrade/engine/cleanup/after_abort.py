@@ -1,5 +1,6 @@
 """Reports the state of the cluster after an abort, and the commands that finish the upgrade or roll it back."""
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -10,9 +11,12 @@ from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.errors import AccessError, PreflightError
+from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
+from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -31,6 +35,8 @@ class _ClusterState:
     nodes: tuple[NodeObject, ...]
     servers: Mapping[str, Version]
     """the version of each API server by node"""
+    etcd: Mapping[str, str]
+    """the version of each stacked etcd member by node"""
     emulated: Mapping[str, str]
     """control plane → the minor version that it emulates"""
     config: Version
@@ -66,7 +72,7 @@ async def report_remaining_state(run: Run, targets: Sequence[NodeTarget], withou
     except (AccessError, PreflightError) as error:
         run.note(f"cannot determine the state of the cluster: {error.message}")
         return
-    for line in (*_state(seen), *_newer_kubeadm(seen), *_next_commands(run.plan, seen, without)):
+    for line in (*_state(seen), *_etcd(seen), *_newer_kubeadm(seen), *_next_commands(run.plan, seen, without)):
         run.note(line)
 
 
@@ -74,11 +80,20 @@ async def _read_state(world: World, targets: Sequence[NodeTarget]) -> _ClusterSt
     pods = await read_static_pods(world.cluster)
     images = {pod.node: image_version(pod.image) for pod in pods if pod.component == "kube-apiserver"}
     servers = {name: version for name, version in images.items() if version is not None}
+    etcd = {pod.node: _etcd_version(pod.image) for pod in pods if pod.component == "etcd"}
+    # A mirror pod can be a minute out of date after a restart, so the components' own answers take precedence.
+    control_planes = [machine(target) for target in targets if isinstance(target, ControlPlane)]
+    for name, host in (await probe_hosts(world.nodes, control_planes, ("apiserver", "etcd"))).items():
+        if isinstance(host, HostFacts) and isinstance(host.apiserver, Apiserver) and host.apiserver.version:
+            servers[name] = host.apiserver.version
+        if isinstance(host, HostFacts) and isinstance(host.etcd, Etcd):
+            etcd[name] = host.etcd.version
     if not servers:
         raise PreflightError("the API does not show the version of any kube-apiserver")
     return _ClusterState(
         nodes=tuple(node for node in await read_nodes(world.cluster) if not node.windows),
         servers=servers,
+        etcd=etcd,
         emulated={pod.node: pod.emulated for pod in pods if pod.emulated},
         config=(await read_kubeadm_config(world.cluster)).kubernetes_version,
         kube_proxy=await read_kube_proxy(world.cluster),
@@ -101,6 +116,17 @@ def _state(seen: _ClusterState) -> Iterator[str]:
     yield f"kubeadm's ConfigMaps are at {seen.config}"
     if not isinstance(seen.kube_proxy, Unknown):
         yield f"kube-proxy runs {seen.kube_proxy}"
+
+
+def _etcd(seen: _ClusterState) -> Iterator[str]:
+    if seen.etcd:
+        yield f"etcd runs {_grouped(sorted(seen.etcd.items()))}"
+
+
+def _etcd_version(image: str) -> str:
+    """`3.6.5` for the tags `3.6.5-0` and `v3.6.5`, and the whole name for an image without such a tag."""
+    tag = re.search(r":v?(3\.\d+\.\d+)", image)
+    return tag[1] if tag else image
 
 
 def _newer_kubeadm(seen: _ClusterState) -> Iterator[str]:

@@ -47,7 +47,8 @@ async def return_kubelet(run: Run, target: NodeTarget) -> None:
     if not _is_via_endpoint(run, target, host):
         return
     await fence_node(run, target)
-    act = _undo_runner(run, target, host, _VIA_OWN.NAME)
+    run.note(f"{target.name}: restarting the kubelet, so that it uses this node's own API server again")
+    act = undo_runner(run, target, host, _VIA_OWN.NAME)
     try:
         await act(_VIA_OWN.action(target, run.plan.cluster_configuration))
     except StepError as error:
@@ -116,7 +117,7 @@ def _undo_id(target: NodeTarget, action: str) -> StepId:
     return StepId("abort", "abort", target.name, action)
 
 
-def _undo_runner(run: Run, target: NodeTarget, host: Maybe[HostFacts], action: str) -> ActionRunner:
+def undo_runner(run: Run, target: NodeTarget, host: Maybe[HostFacts], action: str) -> ActionRunner:
     """Prepare to run the action. `host` has the fact `run`, by which a repeated abort finds its earlier attempt."""
     step_id = _undo_id(target, action)
     return ActionRunner(
@@ -127,6 +128,7 @@ def _undo_runner(run: Run, target: NodeTarget, host: Maybe[HostFacts], action: s
         id=step_id,
         last=newest_attempt(host, unit_stem(run.fence.run, step_id)),
         progress=lambda line: run.watch(StepSays(step_id, line)),
+        command="abort",
     )
 
 
@@ -170,7 +172,7 @@ async def _on_one_control_plane(run: Run, without: Collection[str], action: Acti
             continue
         host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
         try:
-            await _undo_runner(run, target, host, action.name)(action)
+            await undo_runner(run, target, host, action.name)(action)
         except StepError as error:
             run.note(f"{error.message}; {by_hand}")
         else:

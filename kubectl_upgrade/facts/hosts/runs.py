@@ -43,6 +43,7 @@ def run(lines: Lines) -> RunRecord:
         units=units,
         manifests=manifests,
         stepped_back=tuple(lines.all("stepped-back")),
+        unfinished_replacement="unfinished" in lines.all("replacement"),
     )
 
 

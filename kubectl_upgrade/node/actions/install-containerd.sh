@@ -4,7 +4,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include before-stop containerd-package exchange containerd-guard reboot-needed containerd-config containerd-release
-include containerd-service cri etcd-quorum exchange-undo
+include containerd-service cri etcd-quorum exchange-undo suspension
 
 exchange=$guard
 
@@ -113,11 +113,10 @@ install_package_and_keep_config() {
     keep_current_files
 }
 
-# The guard of an interrupted attempt may still be at work.
-[ ! -e "$guard_file" ] || systemctl start "$guard_unit"
-retry_for 180 1 test ! -e "$guard_file" ||
-    fail "an interrupted attempt has not been reverted" "read journalctl -u $guard_unit on this node, then apply again"
-[ ! -e "$guard" ] || remove_exchange "$guard"
+# Revert an interrupted attempt, unless systemd has finished that.
+if take_over_suspension containerd || [ -e "$guard" ]; then
+    restore_and_remove_guard || fail "an interrupted attempt cannot be reverted" "$fix_error_above"
+fi
 begin_containerd_action "${1-}"
 old_version=$daemon_version
 unpack_release
@@ -133,7 +132,7 @@ if ! { service_quorum_holds && before_etcd_stops; }; then
 fi
 if ! { start_guard && systemctl stop kubelet; }; then
     restore_and_remove_guard
-    fail "cannot start $guard_unit and stop the kubelet" "$fix_error_above"
+    fail "cannot start upgrade-cp-resume-containerd.service and stop the kubelet" "$fix_error_above"
 fi
 take_baseline
 info "replacing containerd $old_version with $version"

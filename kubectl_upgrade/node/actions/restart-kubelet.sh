@@ -5,7 +5,7 @@
 
 . "${0%/*}/../lib/action.sh"
 include kubelet-health before-stop kubelet-revert blocked-process etcd-leader etcd-quorum virtual-ip-move other-containers sandbox-image
-include component-processes confirm-configuration
+include suspension component-processes confirm-configuration
 
 check_argument VERSION "$1" "v$version_pattern"
 check_argument FAMILY "$2" '[a-z]+'
@@ -34,12 +34,13 @@ restart() {
     fi
 }
 
-# The kubelet starts again even if this action is stopped.
-restart_without_overlap() (
-    on_exit 'systemctl start kubelet'
+restart_without_overlap() {
+    begin_suspension kubelet start_stopped_kubelet || fail "cannot start upgrade-cp-resume-kubelet.service" "$fix_error_above"
     systemctl stop kubelet
     other_containers all | stop_containers
-)
+    start_stopped_kubelet
+    end_suspension kubelet
+}
 
 binary=$(kubelet_binary)
 if is_kubelet_wrapper "$binary"; then

@@ -1,5 +1,5 @@
-# This tool's state on the node: the fence, the records of its units, the manifests that it has written, and the packages that it
-# has restored.
+# This tool's state on the node: the fence, the records of its units, the manifests that it has written, the packages that it
+# has restored, and whether it has yet to keep or revert a replacement of the node's components.
 
 include unit-state
 
@@ -10,6 +10,7 @@ if [ -e $base/fence ]; then
     kept=$base/keep-${held%% *}
     [ ! -e "$kept/manifests" ] || sed 's/^/manifest /' "$kept/manifests" || exit 1
     [ ! -e "$kept/stepped-back" ] || sed 's/^/stepped-back /' "$kept/stepped-back" || exit 1
+    [ ! -e "$kept/exchange/open" ] || echo "replacement unfinished"
 fi
 for record in "$base"/units/*/; do
     record=${record%/}

@@ -15,9 +15,8 @@ VIRTUAL_IP = tuple(
     only(
         "if this node holds the endpoint's virtual IP",
         file("/etc/kubernetes/manifests/*{vip,keepalived}*", "hidden meanwhile"),
-        command("systemctl {stop,start} {keepalived,upgrade-cp-virtual-ip.service}"),
+        command("systemctl {stop,start} keepalived"),
         command("systemctl daemon-reload"),
-        file("/etc/systemd/system/*upgrade-cp-virtual-ip.service", "temporary"),
         file("/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf"),
     )
 )
@@ -56,7 +55,7 @@ def kubelet_replacement() -> Effects:
     yield command("systemctl daemon-reload")
     yield command("systemctl {stop,reset-failed,start} kubelet")
     yield STOP_OTHER_CONTAINERS
-    yield from only("if you abort an interrupted replacement", RESTART_KUBELET)
+    yield from only("if the step is interrupted", command("systemctl kill --signal=CONT kubelet"))
 
 
 def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
@@ -66,6 +65,7 @@ def one_restart(configuration: ClusterConfiguration, *, hold: bool) -> Effects:
         yield from CONNECTION_HOLD
     yield from kubelet_replacement()
     yield other("stops the old components with SIGTERM, or SIGKILL if they hang")
-    yield from only("if pods with volumes keep running", other("pauses the kubelet until the API server authorizes it"))
+    pause = command("systemctl kill --signal={STOP,CONT} kubelet", "pauses it until the API server authorizes it")
+    yield from only("if pods with volumes keep running", pause)
     yield api("update", "leases", "kube-system/kube-{controller-manager,scheduler}", "releases those of this node")
     yield from STALE_PODS

@@ -13,7 +13,7 @@
 #   unpack_binary PACKAGE REVISION    set `unpacked_dir` to a directory that has its usr/bin/PACKAGE
 #   allow_downgrades                  allow downgrades from now on
 
-include kubelet-flags package-family
+include kubelet-flags package-family suspension
 
 manager_output=$UPGRADE_CP_KEEP/packages.out
 fix_package_error="fix the package manager's error above, then apply again"
@@ -98,10 +98,13 @@ minor_of() {
     echo "v$(expr "$1" : '\([0-9]*\.[0-9]*\)')"
 }
 
-# Record the holds before the first change, and restore them on exit. The record of an interrupted attempt is kept.
+# Record the holds before the first change, and restore them on exit. If this action is killed, systemd does that, or else the next
+# attempt, which keeps the record.
 record_holds() {
+    take_over_suspension holds
     [ -e "$UPGRADE_CP_KEEP/holds" ] || holds_to_restore | save_state holds || exit 1
-    on_exit restore_holds
+    on_exit 'restore_holds && end_suspension holds'
+    [ ! -s "$UPGRADE_CP_KEEP/holds" ] || begin_suspension holds restore_holds 2>/dev/null || true
 }
 
 restore_holds() {

@@ -79,6 +79,11 @@ all_exchanged() {
     exchanged_paths | while IFS= read -r path; do [ ! -e "$(staged_path "$path")" ] || exit; done
 }
 
+none_exchanged() {
+    local path
+    exchanged_paths | while IFS= read -r path; do [ -e "$(staged_path "$path")" ] || exit; done
+}
+
 # keep_after_power_cut PATH: only an action may restore the old file, because the choice needs more than the kubelet's hook knows.
 keep_after_power_cut() {
     sed -i "$(grep -Fxn "replaced $1" "$exchange/files" | sed 's/:.*/s,^replaced,stays,/')" "$exchange/files" &&

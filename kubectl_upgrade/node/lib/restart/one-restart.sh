@@ -2,6 +2,7 @@
 #
 # An exchange (exchange.sh) swaps a set of files atomically. The new files are first staged beside the old ones. The exchange is then
 # open until the new components are ready; while it is, the old files can be restored. Its state is in the directory $exchange.
+# If the action dies meanwhile, systemd starts or continues the kubelet (interrupted-restart.sh).
 #
 # The file has four parts: the entry points, the restart itself (_restart_with_new_files, the best place to start reading), the
 # functions that it calls, and the handling of failures. The libraries shield clients from the restart. They move a virtual IP to
@@ -15,7 +16,7 @@
 
 include manifest-hashes etcd-member etcd-quorum exchange-undo virtual-ip-move before-stop stale-pods kubelet-health await-etcd
 include exchange component-processes component-health connection-hold leader-leases mounted-volumes other-containers sandbox-image
-include kubelet-args kubelet-backup confirm-configuration
+include interrupted-restart suspension kubelet-args kubelet-backup confirm-configuration
 
 # Print the version of this control plane, or of a worker's kubelet.
 node_version() {
@@ -24,23 +25,39 @@ node_version() {
 
 # Recover from an interrupted attempt. Its new files stay if all are in place and the components are ready.
 recover_exchange() {
-    local restarting recreated stopped_at why
-    adopt_suspension # if that attempt has moved the virtual IP away, this one takes over the duty to return it
-    if [ ! -e "$exchange/open" ]; then
-        # The attempt changed nothing, or the kubelet's unit has restored the old files.
+    local why
+    keep_interrupted_attempt || revert_interrupted_attempt
+}
+
+# keep_interrupted_attempt [SECONDS]: returns 1 and sets `why` if its components are not ready in time. By default, they get what is
+# left of their timeout.
+keep_interrupted_attempt() {
+    take_over_suspension virtual-ip # if that attempt has moved it away, this one returns it
+    if ! take_over_suspension replacement && [ ! -e "$exchange/open" ]; then
+        # The attempt changed nothing, or systemd has kept the new files or restored the old ones.
         remove_exchange "$exchange"
-        return
+        return 0
     fi
     info "an earlier attempt was interrupted"
     resume_hold # keep holding connections if the API server is still down
-    if ! { all_exchanged && await_components 30; }; then
-        restarting=$(local_components)
-        recreated=$(_pods_to_recreate saved_path)
-        _restart_with_old_files keep-new-etcd || _fail_to_restore "an earlier attempt was interrupted"
-        _await_old_components || fail "$why" "fix the cause on this node, then apply again"
+    resume_kubelet
+    if ! can_keep_files "${1:-$(_remaining_ready_timeout)}"; then
+        [ -e "$exchange/open" ] || fail "the old files are restored, but $why" "fix the cause on this node, then apply again"
+        return 1
     fi
     release_connections
-    close_exchange
+    _end_replacement
+}
+
+revert_interrupted_attempt() {
+    local restarting recreated stopped_at why
+    restarting=$(local_components)
+    recreated=$(_pods_to_recreate saved_path)
+    # A revert is not refused for the lack of that unit.
+    begin_suspension replacement finish_interrupted_restart || true
+    _restart_with_old_files keep-new-etcd || _fail_to_restore "an earlier attempt was interrupted"
+    _await_old_components || fail "$why" "fix the cause on this node, then apply again"
+    _end_replacement
 }
 
 # replace_files DIRECTORY [VERSION]: replace the node's files with those in DIRECTORY, which is laid out like /. With VERSION,
@@ -108,6 +125,8 @@ _restart_with_new_files() {
     esac
 
     # Restart. The recorded hashes of the manifests become invalid, and the quorum is checked once more just before etcd stops.
+    begin_suspension replacement finish_interrupted_restart ||
+        _abandon "cannot start upgrade-cp-resume-replacement.service" "$fix_error_above"
     rm -f "$UPGRADE_CP_KEEP/manifests"
     open_exchange # from here on, the node is disrupted
     _stop_kubelet_and_components
@@ -121,10 +140,15 @@ _restart_with_new_files() {
     # The new components are ready. Releasing the old ones' Leases lets a new leader take over without waiting for their expiry.
     release_connections
     release_leader_leases
-    close_exchange
+    _end_replacement
     record_manifest_hashes >/dev/null ||
         info "cannot write $UPGRADE_CP_KEEP/manifests: this run will not notice further changes to this node's manifests"
     info "$(node_version) was ready $(($(seconds_since_boot) - stopped_at)) s after $old_version was stopped"
+}
+
+_end_replacement() {
+    close_exchange
+    end_suspension replacement
 }
 
 # _abandon WHAT WHAT_TO_DO: fail before the exchange is open.
@@ -189,6 +213,14 @@ _ready_timeout() {
     if [ -z "$needed" ]; then echo 300; elif [ "$needed" -lt 12 ]; then echo 60; else echo $((5 * needed)); fi
 }
 
+# Print how much of that time is left since the kubelet was started, but at least 30 s.
+_remaining_ready_timeout() {
+    local started left
+    started=$(stat -c %Y "$exchange/started" 2>/dev/null) || started=0
+    left=$((started + $(_ready_timeout) - $(date +%s)))
+    echo "$((left > 30 ? left : 30))"
+}
+
 # Once all members run a later minor version of etcd, the earlier one cannot read the data. So if etcd's minor version changes:
 # - refuse a downgrade unless the data has already been converted;
 # - exempt etcd's manifest from the automatic undo after a power cut. The new etcd has passed the trial, and every API server can use it.
@@ -235,30 +267,24 @@ _swap_and_start() {
     other_containers $recreated | stop_containers
     "$@"
     code=$?
-    _start_kubelet
+    start_kubelet
     pause_kubelet_for_volumes # or it would unmount volumes whose claims it cannot read from the API yet
     return "$code"
-}
-
-_start_kubelet() {
-    true >"$exchange/started" # its timestamp tells the new containers' logs from the old ones
-    systemctl reset-failed kubelet 2>/dev/null
-    systemctl start kubelet || info "the kubelet does not start"
 }
 
 # Another etcd member failed while the API server was shutting down, which can take minutes. No file has changed yet, so the kubelet
 # starts the same components again.
 _cancel_for_quorum() {
-    _start_kubelet
+    start_kubelet
     release_connections
-    close_exchange
+    _end_replacement
     record_manifest_hashes >/dev/null
     fail_for_quorum "finish restarting this control plane"
 }
 
 # _fail_if_quorum_lost FAILURE: fail without a revert if too many other etcd members are down. The old components would have no quorum
-# either, and the new ones serve as soon as those members are back. The exchange stays open for recover_exchange, or is undone if the
-# kubelet restarts before that.
+# either, and the new ones serve as soon as those members are back. systemd closes the exchange then, unless the kubelet has restarted
+# and undone it.
 _fail_if_quorum_lost() {
     local missing
     # A lost quorum explains only these two failures: etcd runs without becoming ready, and a starting API server exits.
@@ -283,6 +309,7 @@ _restart_with_old_files() {
 
 # _fail_to_restore FAILURE: the exchange stays open, because closing it would delete the old files.
 _fail_to_restore() {
+    end_suspension replacement
     fail "$1. The old files could not be restored" \
         "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"
 }
@@ -309,7 +336,7 @@ _revert() {
     _restart_with_old_files "$etcd" || _fail_to_restore "$failure"
     _await_old_components || fail "$failure. The files of $previous_version are restored, but $why" \
         "read the logs in /var/log/pods and journalctl -u kubelet, fix the cause, then apply again"
-    close_exchange
+    _end_replacement
     resume_virtual_ip
     fail "$failure. This node runs $previous_version again, after $(($(seconds_since_boot) - since)) s" \
         "fix the cause, then apply again"

@@ -42,6 +42,11 @@ stop_containers() (
     wait
 )
 
+# Start the kubelet that was stopped for this. Whether it stays up is for the caller to find out.
+start_stopped_kubelet() {
+    systemctl start kubelet || info "the kubelet does not start"
+}
+
 # _is_recreated UID all|COMPONENT…: the pods of a nested cluster, such as kind, have no logs in this node's directory.
 _is_recreated() {
     local uid="$1" component

@@ -2,13 +2,13 @@
 # the address when they are stopped, so they are suspended: a static pod by hiding its manifest from the kubelet, the service
 # through systemd.
 
-include endpoint local-apiserver exchange-undo virtual-ip virtual-ip-resume kubeconfig
+include endpoint local-apiserver suspension virtual-ip virtual-ip-resume kubeconfig
 
 # Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
 # pod, and kube-vip releases its Lease through the API server.
 move_virtual_ip() {
     local virtual_ip endpoint managers servers message
-    adopt_suspension
+    take_over_suspension virtual-ip
     virtual_ip=$(held_virtual_ip) || return 0
     endpoint=$(server_of /etc/kubernetes/admin.conf)
     managers=$(virtual_ip_managers)
@@ -18,7 +18,7 @@ move_virtual_ip() {
         info "the virtual IP $virtual_ip stays on this node: no other API server is ready"
     elif [ -z "$managers" ]; then
         _warn_not_moved "neither a static pod of kube-vip or keepalived nor keepalived.service manages it"
-    elif ! message=$(_install_resume_unit 2>&1 && _suspend_managers 2>&1); then
+    elif ! message=$(_suspend_managers 2>&1); then
         _resume
         _warn_not_moved "cannot stop $managers: $(printf '%s' "$message" | tail -n 1)"
     elif retry_for 10 0.2 _has_moved; then
@@ -31,16 +31,6 @@ move_virtual_ip() {
 
 _warn_not_moved() {
     warn "the virtual IP $virtual_ip was not moved, so requests to it may fail until this node's API server is back: $1"
-}
-
-# Take over what an earlier attempt has suspended, so that its unit does not resume it in the middle of this one. Returns 1 if
-# nothing is suspended.
-adopt_suspension() (
-    { exec 7<"$suspension"; } 2>/dev/null && flock -w "$((30 * SLOWNESS))" 7 && [ -e "$suspended" ] && _claim
-)
-
-_claim() {
-    echo "$(cat /proc/sys/kernel/random/boot_id) $$ $(process_start $$)" >"$suspension/open"
 }
 
 # Every ready API server lists its address in this EndpointSlice, also with external etcd.
@@ -57,40 +47,17 @@ count_other_apiservers() {
     return 1
 }
 
-# The unit is on disk and running before anything is suspended. It has its own copy of the scripts, as the bundle is removed at
-# the end of a run.
-_install_resume_unit() {
-    local unit wants name
-    unit=/etc/systemd/system/$resume_unit wants=/etc/systemd/system/multi-user.target.wants
-    # the unit of an earlier suspension may not have exited yet
-    systemctl stop "$resume_unit" </dev/null >/dev/null 2>&1
-    mkdir -p "$suspension" "$wants" && _claim || return
-    for name in include virtual-ip-resume $(included='' && include exchange-undo local-apiserver && echo "$included"); do
-        cp "$lib/$name.sh" "$suspension/" || return
-    done
+_suspend_managers() {
+    local file
+    begin_suspension virtual-ip resume_managers_when_ready || return
     if is_listening "${endpoint##*:}"; then
         echo "${endpoint##*:}" >"$suspension/port"
     fi
-    cat >"$unit" <<UNIT || return
-# Written by kubectl upgrade-cp. This unit removes itself.
-[Unit]
-Description=Start kube-vip or keepalived again when the API server is ready
-[Service]
-ExecStart=/bin/sh $suspension/virtual-ip-resume.sh
-Restart=on-failure
-RestartSec=10
-UNIT
-    ln -sf "$unit" "$wants/" && flush "$suspension"/* "$suspension" "${suspension%/*}" "$unit" "${unit%/*}" "$wants" || return
     if keepalived_runs; then
         mkdir -p "${keepalived_drop_in%/*}" &&
             printf '[Unit]\nConditionPathExists=!%s\n' "$suspended" >"$keepalived_drop_in" &&
-            flush "$keepalived_drop_in" "${keepalived_drop_in%/*}" || return
+            flush "$keepalived_drop_in" "${keepalived_drop_in%/*}" && systemctl daemon-reload </dev/null || return
     fi
-    systemctl daemon-reload </dev/null && systemctl start "$resume_unit" </dev/null
-}
-
-_suspend_managers() {
-    local file
     true >"$suspended" && flush "$suspension" || return
     virtual_ip_manifests | while IFS= read -r file; do mv -T "$file" "$hidden${file##*/}" || exit; done || return
     flush "${hidden%/*}" || return
@@ -112,8 +79,12 @@ _has_moved() {
 
 _resume() {
     local output
-    output=$(resume_managers 2>&1) && return
-    warn "cannot start kube-vip or keepalived again: $output. The node keeps trying: journalctl -u $resume_unit"
+    [ -e "$suspension" ] || return 0
+    if output=$(resume_managers 2>&1); then
+        end_suspension virtual-ip
+        return
+    fi
+    warn "cannot start kube-vip or keepalived again: $output. The node keeps trying: journalctl -u upgrade-cp-resume-virtual-ip"
     return 1
 }
 
@@ -123,9 +94,9 @@ await_apiserver_stop() (
     while [ -e "$suspended" ] && can_serve_endpoint && before_deadline; do sleep 0.3; done
 )
 
-# Let this node compete for the virtual IP again, as soon as its API server is ready. After two minutes the unit takes over.
+# Let this node compete for the virtual IP again, as soon as its API server is ready. After two minutes systemd takes over.
 resume_virtual_ip() (
-    adopt_suspension || exit 0
+    take_over_suspension virtual-ip || exit 0
     if ! retry_for 120 0.3 can_serve_endpoint; then
         warn "this node does not serve the endpoint yet. kube-vip or keepalived starts again when it does, or in 5 minutes"
     elif _resume; then

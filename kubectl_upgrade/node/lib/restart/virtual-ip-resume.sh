@@ -1,13 +1,11 @@
-#!/bin/sh
-# Start kube-vip or keepalived again after virtual-ip-move.sh has suspended it. The action does that itself when it succeeds. If
-# it fails, is killed or reboots the node, a systemd unit runs a copy of this file.
+# Start kube-vip or keepalived again after virtual-ip-move.sh has suspended it. The directory of its suspension has two more files:
 #   suspended   exists while something may be suspended; keepalived.service does not start meanwhile, even after a reboot
-#   open        BOOT PID START of the action that is responsible
 #   port        the endpoint's port, if something on this node listened there
 
-suspension=/var/lib/upgrade-cp/virtual-ip
+include local-apiserver suspension time-limits
+
+suspension=$(suspension_directory virtual-ip)
 suspended=$suspension/suspended
-resume_unit=upgrade-cp-virtual-ip.service
 keepalived_drop_in=/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf
 # the kubelet ignores files whose names start with a dot
 hidden=/etc/kubernetes/manifests/.upgrade-cp-suspended-
@@ -21,7 +19,7 @@ is_listening() {
     ss -Hltn "sport = :$1" 2>/dev/null </dev/null | grep -q .
 }
 
-# Can be repeated. The unit is removed last, so that it finishes the job if this is interrupted.
+# Can be repeated.
 resume_managers() (
     for file in "$hidden"*; do
         [ -e "$file" ] || [ -h "$file" ] || continue
@@ -34,39 +32,12 @@ resume_managers() (
         systemctl start keepalived </dev/null || exit
         rm "$keepalived_drop_in"
         rmdir --ignore-fail-on-non-empty "${keepalived_drop_in%/*}"
+        systemctl daemon-reload </dev/null
     fi
-    rm -f "/etc/systemd/system/multi-user.target.wants/$resume_unit" "/etc/systemd/system/$resume_unit"
-    rm -rf "$suspension"
-    systemctl daemon-reload </dev/null
 )
 
-# The unit's job. Once no action is responsible, wait up to five minutes for the API server: nothing may stay stopped.
-resume_when_abandoned() {
-    local deadline now
-    exec 7<"$suspension" || return 0
-    deadline=
-    while sleep 1; do
-        flock 7
-        [ -e "$suspension/open" ] || return 0
-        # a reboot kills the action before the API server
-        if owner_is_running "$suspension" || [ "$(systemctl is-system-running 2>&1 </dev/null)" = stopping ]; then
-            deadline=
-        else
-            now=$(seconds_since_boot)
-            if can_serve_endpoint || [ "$now" -ge "${deadline:=$((now + 300))}" ]; then
-                resume_managers && echo "started kube-vip or keepalived again"
-                return
-            fi
-        fi
-        flock -u 7
-    done
+# What systemd does in place of the action. It waits at most five minutes for the API server, because nothing may stay stopped.
+resume_managers_when_ready() {
+    retry_for_exactly 300 1 can_serve_endpoint
+    resume_managers
 }
-
-case $0 in
-    */virtual-ip/virtual-ip-resume.sh)
-        lib=${0%/*}
-        . "$lib/include.sh"
-        include exchange-undo local-apiserver
-        resume_when_abandoned
-        ;;
-esac
