@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
 from kubectl_upgrade.engine.gates.node_records import recorded_taints
+from kubectl_upgrade.engine.gates.overrun import reporting_overrun
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.handlers.backups import fetch_backups
@@ -29,6 +30,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
 from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start
 from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_pull_baseline
+from kubectl_upgrade.engine.try_pod.scheduler import require_scheduler
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, PullImages, TryControlPlane, TryKubelet
@@ -88,6 +90,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),
+    Handling(DrainNode, before=require_scheduler),
     Handling(DrainNode, before=take_pull_baseline),
     Handling(DrainNode, before=confirm_images, around=turn_to_drain),
     Handling(UncordonNode, after=end_turn),
@@ -98,6 +101,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(WaitControlPlane, run=wait_for_control_plane),
     Handling(WaitEtcd, run=wait_for_etcd),
     Handling((AllowEtcdDowngrade, RestoreManifests, RestoreControlPlane), before_stage=require_older_kubelets),
+    Handling(Step, around=reporting_overrun),
     Handling(INSPECTED_STEPS, before_stage=inspect_before),
     Handling(UnmarkNode, after=inspect_after),
 )

@@ -25,9 +25,12 @@ async def sandbox_image(run: Run, node: NodeTarget) -> Maybe[str]:
 
 @asynccontextmanager
 async def scheduled_pod(
-    run: Run, node: str, image: str, limit_seconds: int, *, pulls_for: str = ""
+    run: Run, node: str, image: str, limit_seconds: int | None, *, pulls_for: str = ""
 ) -> AsyncIterator[tuple[PodScheduling, str]]:
-    """Provide the requests for the pod and its namespace, then delete it. Raises NoPodError or UnschedulableError."""
+    """Provide the requests for the pod and its namespace, then delete it. Raises NoPodError or UnschedulableError.
+
+    Without `limit_seconds`, this does not wait for the scheduler.
+    """
     scheduling = PodScheduling(
         cluster=run.cluster,
         clock=run.world.clock,
@@ -47,7 +50,10 @@ async def scheduled_pod(
         pulls_for=pulls_for,
     )
     try:
-        await scheduling.schedule(manifest, limit_seconds)
+        if limit_seconds is None:
+            await scheduling.create(manifest)
+        else:
+            await scheduling.schedule(manifest, limit_seconds)
         yield scheduling, namespace
     except NoPodError, UnschedulableError, UpgradeError:
         await scheduling.delete(namespace)

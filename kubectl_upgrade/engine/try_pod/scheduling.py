@@ -61,13 +61,16 @@ class PodScheduling:
     async def read_node(self) -> Json:
         return await retry_api(self.clock, lambda: self.cluster.get(f"/api/v1/nodes/{self.node}"))
 
-    async def schedule(self, manifest: Json, limit_seconds: int) -> str:
-        """Create the pod, and return its UID once it is bound to the node. Raises NoPodError or UnschedulableError."""
-        namespace = manifest["metadata"]["namespace"]
+    async def create(self, manifest: Json) -> Json:
+        """Create the pod, unless it could displace another one. Raises NoPodError."""
         admitted = await self._unless_refused(partial(self._create, self.cluster.dry_run_create, manifest))
         _require_no_resource_requests(admitted)
         await self._require_free_slots(admitted)
-        created = await self._unless_refused(partial(self._create, self.cluster.create, manifest))
+        return await self._unless_refused(partial(self._create, self.cluster.create, manifest))
+
+    async def schedule(self, manifest: Json, limit_seconds: int) -> str:
+        """Create the pod, and return its UID once it is bound to the node. Raises NoPodError or UnschedulableError."""
+        namespace, created = manifest["metadata"]["namespace"], await self.create(manifest)
         last_message = ""
 
         async def why_not_bound() -> str | None:
@@ -78,7 +81,7 @@ class PodScheduling:
                 raise NoPodError("the pod was deleted before it was scheduled") from None
             if pod["spec"].get("nodeName"):
                 return None
-            message = _scheduler_message(pod)
+            message = scheduler_message(pod) or "it has not tried to schedule the pod yet"
             if message != last_message:
                 last_message = message
                 self.progress(f"waiting for kube-scheduler: {message}")
@@ -89,7 +92,7 @@ class PodScheduling:
                 self.clock, "kube-scheduler", limit_seconds, why_not_bound, every_seconds=_POLL_SECONDS, conclusive=True
             )
         except StepError as error:
-            await self._require_free_slots(admitted)  # a node that is not cordoned may have filled up
+            await self._require_free_slots(created)  # a node that is not cordoned may have filled up
             raise UnschedulableError(last_message or error.message) from error
         return str(created["metadata"]["uid"])
 
@@ -204,8 +207,9 @@ def _require_no_resource_requests(admitted: Json) -> None:
         raise NoPodError("admission adds resource requests to the pod, so it could preempt other pods")
 
 
-def _scheduler_message(pod: Json) -> str:
+def scheduler_message(pod: Json) -> str:
+    """Why the pod is not scheduled; empty if the scheduler has not said so."""
     for condition in pod.get("status", {}).get("conditions") or ():
         if condition["type"] == "PodScheduled" and condition.get("message"):
             return " ".join(redacted(condition["message"]).split())
-    return "it has not tried to schedule the pod yet"
+    return ""
