@@ -207,6 +207,8 @@ def run_checks(
     context: CheckContext,
     waived: Collection[str] = (),
     covered: Mapping[str, Collection[str]] | None = None,
+    *,
+    only: Collection[str] = CHECKS,
 ) -> tuple[CheckResult, ...]:
     """Run all checks in order. Each gives one result per finding and per missing fact, or a single pass.
 
@@ -215,9 +217,12 @@ def run_checks(
     check_results: list[CheckResult] = []
     planned = facts.without(context.left_out)
     for name, check in CHECKS.items():
-        if not check.concerns(context):
+        if name not in only or not check.concerns(context):
             continue
         checked_facts = facts if check.all_nodes else planned
+        if check.at_kubelet_start and context.kubelet_restarts is not None:
+            hosts = {node: host for node, host in planned.hosts.items() if node in context.kubelet_restarts}
+            checked_facts = replace(checked_facts, hosts=hosts)
         findings = [_sanitized(finding) for finding in check.judge(checked_facts, context)]
         missing = [_sanitized(finding) for finding in _missing_facts(check, checked_facts, findings)]
         accepted = name in waived and not check.mandatory

@@ -7,6 +7,7 @@ from typing import Literal
 
 from kubectl_upgrade.model.configuration import Difference, Settings
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.kept_pods import KubeletRestarts
 from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.nodes import NodeObject, nodes_to_drain
 from kubectl_upgrade.model.system import Host, System
@@ -86,6 +87,8 @@ class Check:
     """it runs only for plans that upload a downloads directory"""
     reconfigures: bool = False
     """with `only_upgrades`: a reconfiguration runs it, too"""
+    at_kubelet_start: bool = False
+    """it prevents a failure of a kubelet that starts, so it sees only the hosts on which the plan restarts one"""
     judge: Judge = field(init=False)
     """the decorated function"""
 
@@ -186,7 +189,15 @@ class CheckContext:
     same_version: bool = False
     """the Kubernetes version does not change, so checks of kubeadm's upgrade procedure are skipped"""
     drains_all: bool = False
-    """the plan also drains nodes whose kubelet keeps its minor version"""
+    """the plan drains every node, for updates or a reboot"""
+    also_drained: frozenset[str] = frozenset()
+    """names of the nodes that the plan's steps drain although their kubelets keep their minor version"""
+    kubelet_restarts: KubeletRestarts | None = None
+    """those that the plan's steps have yet to make; None if the cluster is in no state to be planned"""
+    averted_restarts: KubeletRestarts = field(default_factory=dict)
+    """those that would have failed pods, so that the plan drains their nodes; only set while planning"""
+    writes_add_ons: bool = True
+    """a step lets kubeadm write the objects of CoreDNS and kube-proxy"""
     undrained: frozenset[str] = frozenset()
     """names of the nodes that `--no-drain` applies to"""
     config_maps_before: Maybe[Mapping[str, Maybe[Settings]]] | None = None
@@ -222,17 +233,17 @@ class CheckContext:
         """The nodes that the plan's steps or its rollouts will drain, in that order."""
         spared = self.left_out | self.machine_nodes | self.undrained
         chosen = [node for node in nodes if node.name not in spared]
-        own = nodes_to_drain(chosen, None if self.drains_all else self.target) if self.drains else ()
+        due = nodes_to_drain(chosen, None if self.drains_all else self.target) if self.drains else ()
+        names = self.also_drained.union(node.name for node in due)
+        own = (node for node in nodes_to_drain(chosen, None) if node.name in names)
         return (*own, *(node for node in nodes if node.name in self.replaced))
 
-    def upgraded_under_pods(self, nodes: Sequence[NodeObject]) -> tuple[NodeObject, ...]:
-        """The nodes that get a newer kubelet without a drain."""
-        if self.rollback or self.same_version:
-            return ()
-        others = self.left_out | self.machine_nodes | {node.name for node in self.drained(nodes)}
-        return tuple(
-            node for node in nodes if node.name not in others and not node.windows and node.kubelet < self.target
-        )
+    @property
+    def restarts_under_pods(self) -> KubeletRestarts:
+        """The restarts of kubelets whose nodes are not drained."""
+        restarts = (self.kubelet_restarts or {}).items()
+        undrained = {name: tuple(one for one in of_node if not one.drained) for name, of_node in restarts}
+        return {name: of_node for name, of_node in undrained.items() if of_node}
 
 
 def answering_nodes(facts: Facts) -> Iterator[tuple[NodeObject, HostFacts]]:

@@ -21,6 +21,7 @@ _EDIT = "kubectl -n kube-system edit cm"
     levels=(Level.BLOCKER, Level.WARN),
     reads=("kubeadm_config", "static_pod_path", "kube_proxy", "add_ons"),
     only_upgrades=True,
+    reconfigures=True,
     partly_mandatory=True,
 )
 def kubeadm_config_maps(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -34,7 +35,8 @@ def kubeadm_config_maps(facts: Facts, context: CheckContext) -> Iterator[Finding
     A cluster without kubeadm-config or kubelet-config is refused before any check runs.
     """
     yield from _api_version(facts, context)
-    yield from _kube_proxy(facts, context)
+    if not context.reconfigures or context.writes_add_ons:
+        yield from _kube_proxy(facts, context)
     if facts.static_pod_path != MANIFESTS_FOLDER:
         yield Finding(
             Level.BLOCKER,

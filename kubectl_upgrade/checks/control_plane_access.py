@@ -16,14 +16,17 @@ from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
     reads=("add_ons", "kube_proxy", "kubeadm_config", "nodes"),
     on_nodes=("configured_paths", "endpoint"),
     only_upgrades=True,
+    reconfigures=True,
 )
-def cluster_endpoint(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+def cluster_endpoint(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The controlPlaneEndpoint in kubeadm-config still points to the API servers.
 
     A load balancer may have been renamed everywhere except in kubeadm-config. An upgrade configures every kube-proxy to
     use the endpoint from there (cmd/kubeadm/app/phases/addons/proxy). kube-proxy then connects to a machine that no
     longer exists, and nodes stop receiving updates of Services (https://github.com/berops/claudie/issues/1226).
     """
+    if not context.writes_add_ons:
+        return
     parts = host_and_port(facts.kubeadm_config.control_plane_endpoint)
     if parts is None or facts.kubeadm_config.proxy_disabled or isinstance(facts.kube_proxy, Unknown):
         return
@@ -38,7 +41,7 @@ def cluster_endpoint(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     if answers and differs and "ok" not in answers:
         yield Finding(
             Level.BLOCKER,
-            f"kubeadm-config has controlPlaneEndpoint {endpoint}, but {' and '.join(differs)}. An upgrade switches "
+            f"kubeadm-config has controlPlaneEndpoint {endpoint}, but {' and '.join(differs)}. The plan switches "
             f"kube-proxy to {endpoint}, where no control plane can reach an API server: {answers[0]}",
             fix="correct controlPlaneEndpoint: kubectl -n kube-system edit cm kubeadm-config",
         )

@@ -16,7 +16,12 @@ from kubectl_upgrade.rules import rules_between, rules_for
 from kubectl_upgrade.rules.rule_types import KernelRule
 
 
-@Check(levels=(Level.BLOCKER,), reads=("fail_swap_on", "nodes"), on_nodes=("host", "kubelet_config", "system"))
+@Check(
+    levels=(Level.BLOCKER,),
+    reads=("fail_swap_on", "nodes"),
+    on_nodes=("host", "kubelet_config", "system"),
+    at_kubelet_start=True,
+)
 def swap(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """No node has swap enabled unless its kubelet is configured to allow it.
 

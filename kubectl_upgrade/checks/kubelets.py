@@ -55,11 +55,10 @@ def kubelet_config_file(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     levels=(Level.BLOCKER,),
     reads=("kubeadm_config", "kubelet_values", "machines", "nodes"),
     on_nodes=("host", "kubelet_config"),
-    only_upgrades=True,
-    reconfigures=True,
+    at_kubelet_start=True,
 )
 def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Each new kubelet accepts the state files of the old one.
+    """Each kubelet that the plan restarts accepts its state files.
 
     A kubelet exits at startup if its configuration names a different CPU or memory manager policy than its state file
     (https://github.com/gardener/gardener/issues/9265). If cpuManagerPolicy was set in kubelet-config for new nodes, an
@@ -68,6 +67,8 @@ def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     A kubelet also exits if it cannot read a checkpoint. So a worker must not skip the minor version that converts one
     to a new format. A plan with several hops upgrades workers in that hop by itself.
     """
+    if context.rollback:
+        return  # the settings will come from the backups, which have not been read
     yield from _unconverted(facts, context)
     alike = defaultdict[tuple[ManagerState, str, str], list[str]](list)
     for node, host in answering_nodes(facts):
@@ -152,9 +153,9 @@ def shrinking_nodes(facts: Facts, context: CheckContext) -> Mapping[str, Maybe[t
 _LAST_ID = 2**32 - 1
 
 
-@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"), only_upgrades=True)
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"), at_kubelet_start=True)
 def subordinate_ids(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """The target version of the kubelet accepts the subordinate user ID range of each node.
+    """Each kubelet that the plan restarts accepts the subordinate user ID range of its node.
 
     Recent patch releases of the kubelet do not start if their range in /etc/subuid includes the last ID, 4294967295,
     which is reserved to mean "no user" (https://github.com/kubernetes/kubernetes/pull/141345).
@@ -164,6 +165,8 @@ def subordinate_ids(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     alike = defaultdict[tuple[int, int], list[str]](list)
     for node, _host, system in systems(facts):
+        if context.same_version and node.kubelet < rules.last_id.since:
+            continue
         if system.subordinate_ids and sum(system.subordinate_ids) > _LAST_ID:
             alike[system.subordinate_ids].append(node.name)
     for (first, count), names in alike.items():

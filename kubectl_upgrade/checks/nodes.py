@@ -10,6 +10,7 @@ from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.lost_nodes import DELETE_NODE
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, PLAN_REPAIR
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.placement import CORDON_TAINT
 from kubectl_upgrade.model.system import Host, System
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
@@ -100,7 +101,7 @@ def _restart_level(kubelet: Kubelet) -> Level:
 _FLAG = "hostname-override"
 
 
-@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "kubelet_config", "system"))
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "kubelet_config", "system"), at_kubelet_start=True)
 def hostnames(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """No node's host name has changed in a way that would rename its kubelet at the next restart.
 
@@ -135,8 +136,8 @@ def cordoned_nodes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """No node is already cordoned. One that is stays cordoned after the upgrade.
 
     After an upgrade, a node that was cordoned for a repair can be mistaken for one that the upgrade forgot to uncordon.
-    If all workers are cordoned, evicted pods cannot be scheduled anywhere. Cordoned control planes do not affect
-    kubeadm: since 1.31 it skips the Job of its health check when no node is schedulable
+    If all nodes that take pods are cordoned, evicted pods cannot be scheduled anywhere. Cordoned control planes do not
+    affect kubeadm: since 1.31 it skips the Job of its health check when no node is schedulable
     (https://github.com/kubernetes/kubernetes/pull/124503).
     """
     cordoned = [node for node in facts.linux if _cordoned_by_others(node, context.short_run_id)]
@@ -144,8 +145,9 @@ def cordoned_nodes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         return
     names = some_of([node.name for node in cordoned], 10)
     message = f"these nodes are already cordoned, and will stay cordoned after the upgrade: {names}"
-    if facts.workers and all(worker in cordoned for worker in facts.workers):
-        fix = "uncordon at least one healthy worker, or evicted pods cannot be scheduled anywhere"
+    receivers = [node for node in facts.linux if not node.control_plane or set(node.taints) <= {CORDON_TAINT}]
+    if receivers and all(node in cordoned for node in receivers) and context.drained(facts.nodes):
+        fix = "uncordon at least one healthy node that takes pods, or evicted pods cannot be scheduled anywhere"
         yield Finding(Level.WARN, message, fix=fix)
     else:
         yield Finding(Level.INFO, message)
@@ -183,7 +185,12 @@ def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     short_timeout = [
         version for version in (*context.intermediate_versions, context.target) if version.minor < _LONGER_TIMEOUT_SINCE
     ]
-    if schedulable and short_timeout and not context.rollback:
+    if (
+        schedulable
+        and short_timeout
+        and not (context.rollback or context.same_version)
+        and context.restarts_control_planes
+    ):
         yield Finding(
             Level.WARN,
             f"the Job of kubeadm's health check may be scheduled on {some_of(schedulable)}, where Windows needs "

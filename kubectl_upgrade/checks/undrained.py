@@ -1,13 +1,13 @@
-"""Checks the nodes whose kubelets are upgraded under running pods: with `--no-drain`, and in a patch upgrade."""
+"""Checks the nodes whose kubelets restart under running pods, in any kind of plan."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
+from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRestarts, PodTrait
 from kubectl_upgrade.model.nodes import NodeObject, needs_drain
 from kubectl_upgrade.model.system import System
 from kubectl_upgrade.model.text import natural_sort_key, several, some_of
@@ -40,29 +40,29 @@ def undrained_hops(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
-    reads=("nodes", "kubeadm_config", "static_pods", "kept_pods"),
+    reads=("nodes", "kept_pods"),
     on_nodes=("system",),
-    only_upgrades=True,
+    at_kubelet_start=True,
 )
 def undrained_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """No known behavior of the new kubelet harms a pod that keeps running while the kubelet is replaced.
+    """No known behavior of a kubelet harms a pod that keeps running while that kubelet starts.
 
     The rules of each minor version list such behavior. It blocks a minor upgrade with `--no-drain`, and is a warning in
-    a patch upgrade. `--no-drain` also warns about what any restart of the kubelet can do: before v1.35, pods are not
+    other plans. `--no-drain` also warns about what any restart of the kubelet can do: before v1.35, pods are not
     Ready until their probes have run again, and a failed read of a PersistentVolumeClaim can unmount a CSI volume
     (https://github.com/kubernetes/kubernetes/issues/120150).
     """
     if not facts.kept_pods or isinstance(facts.kept_pods, Unknown):
         return
-    affected = defaultdict[Hazard, set[str]](set)
     reset: set[str] = set()
-    for (before, to), names in _kubelet_changes(context.upgraded_under_pods(facts.nodes), facts, context).items():
-        for hazard in hazards_between(before, to):
-            affected[hazard].update(names)
-        if (rules := rules_for(to)) and rules.undrained.resets_readiness:
-            reset.update(names)
+    affected = _hazards(context.restarts_under_pods)
+    for name, restarts in context.restarts_under_pods.items():
+        if any((rules := rules_for(restart.after)) and rules.undrained.resets_readiness for restart in restarts):
+            reset.add(name)
     minor = _with_new_minor(facts, context)
     for hazard, nodes in affected.items():
+        if hazard.pods in _REJECTED_BY_SOME_RELEASES:
+            continue
         possible = _with_selinux(nodes, facts) if hazard.pods == "selinux-volume" else nodes
         pods = [pod for pod in facts.kept_pods if hazard.pods in pod.traits and pod.node in possible]
         yield from _findings(
@@ -78,6 +78,19 @@ def undrained_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if effects:
         message = f"when their kubelet restarts, {', and '.join(effects)}"
         yield Finding(Level.WARN, message, fix="check these applications after the upgrade, or plan without --no-drain")
+
+
+def _hazards(restarts: KubeletRestarts) -> dict[Hazard, set[str]]:
+    """Each hazard in the rules → the nodes on which a restart has it."""
+    alike = defaultdict[tuple[Version, Version], set[str]](set)
+    for name, of_node in restarts.items():
+        for restart in of_node:
+            alike[restart.before, restart.after].add(name)
+    affected = defaultdict[Hazard, set[str]](set)
+    for (before, after), names in alike.items():
+        for hazard in hazards_between(before, after):
+            affected[hazard] |= names
+    return affected
 
 
 def _with_selinux(nodes: set[str], facts: Facts) -> set[str]:
@@ -103,39 +116,95 @@ _REJECTIONS: dict[PodTrait, tuple[str, str]] = {
     ),
     "stopped-container-with-devices": (
         "a restarted kubelet fails pods in which a container with a device is not running, such as an init container",
-        "expect them to be replaced, or drain their nodes; https://github.com/kubernetes/kubernetes/issues/138446",
+        "move the pods to other nodes; https://github.com/kubernetes/kubernetes/issues/138446",
+    ),
+    "revocable-gpu": (
+        "the `systemctl daemon-reload` before a kubelet's restart takes GPUs from pods that got them without CDI",
+        "enable CDI in NVIDIA's device plugin and recreate the pods; https://github.com/NVIDIA/nvidia-docker/issues/1730",
+    ),
+    "nvidia-gpu": (
+        "`systemctl daemon-reload` may take GPUs from pods whose node has not reported whether they use CDI",
+        "make the node reachable over ssh, and plan with --probe-workers all",
     ),
 }
+# the rules name these releases, with the same two texts
+_REJECTED_BY_SOME_RELEASES: frozenset[PodTrait] = frozenset({"restarted-container-with-devices"})
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "kept_pods"), only_upgrades=True, waiver_destroys=True)
+@Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes", "kept_pods"), waiver_destroys=True)
 def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """The new kubelet admits the pods that keep running on its node.
+    """A node is drained before a restart of its kubelet that would fail one of its pods.
 
     A kubelet that starts treats every pod as new, and fails those that it would not admit now, regardless of their
-    PodDisruptionBudgets (https://github.com/kubernetes/kubernetes/issues/123980). That blocks a minor upgrade with
-    `--no-drain`, and is a warning in a patch upgrade, unless the pod has state in a local volume that `--may-lose` does
-    not name. A waiver covers only the workloads that the plan lists. The check node-capacity covers pods that no longer
-    fit.
+    PodDisruptionBudgets (https://github.com/kubernetes/kubernetes/issues/123980). Pods with devices have further
+    hazards. The plan drains such a node even in a patch upgrade or a maintenance, and this check explains why. It
+    blocks with `--no-drain`, and in `apply` if the plan lacks that drain. With a waiver, the node is not drained, and
+    only the workloads that the plan lists may fail. A drain cannot protect the pods of DaemonSets, so they only get a
+    warning. The check node-capacity covers pods that no longer fit.
+
+    Under disk or PID pressure, a kubelet admits only critical pods, and under memory pressure no BestEffort pods
+    (https://github.com/kubernetes/kubernetes/issues/83612). Pressure comes and goes, so that is only a warning.
+    `apply` waits for it to end just before the restart, except in a rollback.
     """
+    for what, _, pods in _rejections(facts, context.averted_restarts):
+        if evictable := [pod for pod in pods if pod.is_evictable]:
+            yield _finding(evictable, Level.INFO, f"drained before the kubelet restarts, because {what}")
+    under_pods = context.restarts_under_pods
+    for what, _, pods in _rejections(facts, {**under_pods, **context.averted_restarts}):
+        if daemons := [pod for pod in pods if not pod.is_evictable]:
+            yield _finding(
+                daemons, Level.WARN, what, "check these pods of DaemonSets afterwards, and delete broken ones"
+            )
+    for what, fix, pods in _rejections(facts, under_pods):
+        if evictable := [pod for pod in pods if pod.is_evictable]:
+            drain = "plan without --no-drain" if context.undrained else "create a new plan, which drains the node"
+            finding = _finding(evictable, Level.BLOCKER, what, f"{drain}; or {fix}")
+            yield replace(finding, losses=tuple(sorted({pod.workload for pod in evictable})))
+    yield from _pressure(facts, context, under_pods)
+
+
+def rejecting_nodes(facts: Facts, restarts: KubeletRestarts) -> frozenset[str]:
+    """The nodes on which one of these restarts would fail a pod that a drain can move."""
+    return frozenset(pod.node for _, _, pods in _rejections(facts, restarts) for pod in pods if pod.is_evictable)
+
+
+def _rejections(facts: Facts, restarts: KubeletRestarts) -> Iterator[tuple[str, str, list[KeptPod]]]:
+    """Each reason why these restarts may fail pods, with its fix and those pods."""
     if not facts.kept_pods or isinstance(facts.kept_pods, Unknown):
         return
-    minor = _with_new_minor(facts, context)
     for trait, (what, fix) in _REJECTIONS.items():
-        pods = [pod for pod in facts.kept_pods if trait in pod.traits]
-        at_risk = {pod for pod in pods if pod.has_local_state and not context.consent.covers(pod.workload, pod.name)}
-        blocking = at_risk | {pod for pod in pods if pod.node in minor}
-        losses = tuple(sorted({pod.workload for pod in blocking}))
-        for finding in _findings(pods, blocking, what, fix):
-            yield replace(finding, losses=losses) if finding.level is Level.BLOCKER else finding
+        yield what, fix, [pod for pod in facts.kept_pods if trait in pod.traits and pod.node in restarts]
+    for hazard, nodes in _hazards(restarts).items():
+        if hazard.pods in _REJECTED_BY_SOME_RELEASES:
+            pods = [pod for pod in facts.kept_pods if hazard.pods in pod.traits and pod.node in nodes]
+            yield hazard.what, f"{hazard.fix}; {hazard.source}", pods
+
+
+def _pressure(facts: Facts, context: CheckContext, restarts: KubeletRestarts) -> Iterator[Finding]:
+    """It names no pods, because the kubelet is evicting them."""
+    pods = () if isinstance(facts.kept_pods, Unknown) else facts.kept_pods
+    exposed = {pod.node for pod in pods if pod.is_evictable and "under-pressure" in pod.traits and pod.node in restarts}
+    alike = defaultdict[tuple[str, ...], list[str]](list)
+    for node in facts.nodes:
+        if node.name in exposed:
+            alike[node.pressures].append(node.name)
+    outcome = f"`apply` waits up to {PRESSURE_SECONDS} s for it to end, then skips a worker or stops on a control plane"
+    for pressures, names in alike.items():
+        message = f"a kubelet that restarts under {' and '.join(pressures)} fails running pods"
+        fix = f"free up resources first; {'a rollback does not wait for that' if context.rollback else outcome}"
+        yield finding_on(names, Level.WARN, message, fix)
+
+
+def _finding(pods: Sequence[KeptPod], level: Level, what: str, fix: str = "") -> Finding:
+    nodes = sorted({pod.node for pod in pods}, key=natural_sort_key)
+    return finding_on(nodes, level, f"{what}: {some_of(sorted(pod.name for pod in pods), _NAMED)}", fix)
 
 
 def _findings(pods: list[KeptPod], blocking: set[KeptPod], what: str, fix: str) -> Iterator[Finding]:
     """A blocker for the `blocking` pods, and a warning for the others."""
     for level in (Level.BLOCKER, Level.WARN):
-        if chosen := sorted(pod for pod in pods if (pod in blocking) == (level is Level.BLOCKER)):
-            nodes = sorted({pod.node for pod in chosen}, key=natural_sort_key)
-            yield finding_on(nodes, level, f"{what}: {some_of([pod.name for pod in chosen], _NAMED)}", fix)
+        if chosen := [pod for pod in pods if (pod in blocking) == (level is Level.BLOCKER)]:
+            yield _finding(chosen, level, what, fix)
 
 
 def _with_new_minor(facts: Facts, context: CheckContext) -> set[str]:

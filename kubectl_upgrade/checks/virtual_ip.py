@@ -9,7 +9,7 @@ from kubectl_upgrade.model.virtual_ip import holders
 
 
 @Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "endpoint"))
-def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
+def virtual_ip(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The endpoint's virtual IP can be moved to another control plane before an API server stops.
 
     With a virtual IP, no load balancer routes clients away from a stopped API server, so their requests fail until it
@@ -20,7 +20,7 @@ def virtual_ip(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     With BGP, every control plane announces the address. kube-vip withdraws the route of a stopped API server only if
     its health check is configured (https://github.com/kube-vip/kube-vip/pull/1498).
     """
-    if len(facts.control_planes) == 1:
+    if len(facts.control_planes) == 1 or not context.restarts_control_planes:
         return
     holding = holders(facts)
     yield from _several_holders(holding)

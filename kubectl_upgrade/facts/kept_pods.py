@@ -1,22 +1,62 @@
-"""Reads the pods of nodes whose kubelets are upgraded without a drain."""
+"""Reads the pods that keep running while the kubelets of their nodes restart."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
+from kubectl_upgrade.facts.gather import probe_nodes
 from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move, pod_name
 from kubectl_upgrade.facts.shapes import KeptPodShape
+from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
 from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Taint
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.world import Cluster, Json
+from kubectl_upgrade.world import Cluster, Json, World
 
 # the volume plugins that can mount with an SELinux context
 _SELINUX_PLUGINS = ("csi", "iscsi", "fc")
+# no other PriorityClass can have the priority that makes a pod critical
+_CRITICAL = frozenset({"system-cluster-critical", "system-node-critical"})
+_MEMORY_PRESSURE = Taint("node.kubernetes.io/memory-pressure", "NoSchedule")
+
+
+async def ask_for_kept_pods(world: World, facts: Facts, names: Collection[str], undrained: Collection[str]) -> Facts:
+    """Add the pods of these nodes to the facts. Nodes whose pods use NVIDIA's GPUs are asked how they got them."""
+    nodes = [node for node in facts.nodes if node.name in names]
+    pods = await read_kept_pods(world.cluster, nodes, undrained)
+    if isinstance(pods, Unknown):
+        return replace(facts, kept_pods=pods)
+    with_gpus = {pod.node for pod in pods if "nvidia-gpu" in pod.traits}
+    probes_workers = any(node.name in facts.hosts for node in facts.workers)
+    asked = [node for node in nodes if node.name in with_gpus and (node.control_plane or probes_workers)]
+    hosts = await probe_nodes(world, asked, ("gpu-access",))
+    return replace(facts, kept_pods=tuple(_with_gpu_access(pod, hosts.get(pod.node)) for pod in pods))
+
+
+def _with_gpu_access(pod: KeptPod, host: Maybe[HostFacts] | None) -> KeptPod:
+    """The trait `nvidia-gpu` stays only if the node has not answered."""
+    if not isinstance(host, HostFacts) or isinstance(host.gpu_access, Unknown):
+        return pod
+    traits = tuple(trait for trait in pod.traits if trait != "nvidia-gpu")
+    return pod._replace(traits=(*traits, "revocable-gpu") if pod.uid in host.gpu_access else traits)
+
+
+async def ask_for_applications(cluster: Cluster, facts: Facts) -> Facts:
+    """Add whether a control plane node accepts ordinary pods, or runs an application despite its taints."""
+    if any(set(node.taints) <= {CORDON_TAINT} for node in facts.control_planes):
+        return replace(facts, applications_on_control_planes=True)
+
+    def application(pod: Json) -> str | None:
+        return pod_name(pod) if must_move(pod) and pod["metadata"]["namespace"] != "kube-system" else None
+
+    pods = await _list_pods(cluster, facts.control_planes, application)
+    return replace(facts, applications_on_control_planes=not isinstance(pods, Unknown) and bool(pods))
 
 
 async def read_kept_pods(
-    cluster: Cluster, nodes: Sequence[NodeObject], undrained: Collection[str]
+    cluster: Cluster, nodes: Sequence[NodeObject], undrained: Collection[str] = ()
 ) -> Maybe[tuple[KeptPod, ...]]:
     """Probes and volumes are noted only on `undrained` nodes, so that a patch upgrade keeps few pods in memory."""
     if not nodes:
@@ -34,11 +74,26 @@ async def read_kept_pods(
         if not traits:
             return None
         moving = moving_pod(pod, ())
-        has_local_state = must_move(pod) and any(volume.holds_state for volume in moving.local_volumes)
-        return KeptPod(str(moving), node.name, traits, moving.workload_name, has_local_state)
+        return KeptPod(str(moving), node.name, traits, moving.workload_name, metadata["uid"], must_move(pod))
 
-    pods = cluster.list_mapped("/api/v1/pods", keep, shape=KeptPodShape, fields=UNFINISHED)
-    return await unless_forbidden(pods, "list pods in all namespaces")
+    return await _list_pods(cluster, nodes, keep)
+
+
+async def _list_pods[T](
+    cluster: Cluster, nodes: Sequence[NodeObject], keep: Callable[[Json], T | None]
+) -> Maybe[tuple[T, ...]]:
+    """List the pods of these nodes. For several workers, one list of all pods replaces a request for each."""
+    selectors = [f"spec.nodeName={node.name},{UNFINISHED}" for node in nodes]
+    if sum(not node.control_plane for node in nodes) > 1:
+        selectors = [UNFINISHED]
+    kept: list[T] = []
+    for fields in selectors:
+        listing = cluster.list_mapped("/api/v1/pods", keep, shape=KeptPodShape, fields=fields)
+        pods = await unless_forbidden(listing, "list pods in all namespaces")
+        if isinstance(pods, Unknown):
+            return pods
+        kept += pods
+    return tuple(kept)
 
 
 async def _read_volume_plugins(cluster: Cluster) -> Mapping[str, str]:
@@ -64,6 +119,8 @@ def _traits(pod: Json, node: NodeObject) -> Iterator[PodTrait]:
         yield "unmatched-node"
     if any(taint.effect == "NoExecute" and not placement.tolerates(taint) for taint in node.taints):
         yield "untolerated-taint"
+    if _is_refused_under(node.pressures, pod, placement):
+        yield "under-pressure"
     if any("startupProbe" in sidecar for sidecar in sidecars):
         yield "sidecar-with-startup-probe"
     if status.get("phase") == "Pending":
@@ -71,20 +128,41 @@ def _traits(pod: Json, node: NodeObject) -> Iterator[PodTrait]:
         if spec.get("hostUsers") is False and ("PodReadyToStartContainers", "True") not in conditions:
             yield "awaiting-user-namespace"
         return
+    yield from _device_traits(pod)
+
+
+def _is_refused_under(pressures: tuple[str, ...], pod: Json, placement: Placement) -> bool:
+    """Follows `Admit` in Kubernetes' pkg/kubelet/eviction/eviction_manager.go."""
+    if not pressures or pod["spec"].get("priorityClassName") in _CRITICAL:
+        return False
+    if pressures != ("MemoryPressure",):
+        return True
+    is_best_effort = pod.get("status", {}).get("qosClass", "BestEffort") == "BestEffort"
+    return is_best_effort and not placement.tolerates(_MEMORY_PRESSURE)
+
+
+def _device_traits(pod: Json) -> Iterator[PodTrait]:
+    status = pod.get("status", {})
+    devices = {container["name"]: _devices(container) for container in _containers(pod)}
     statuses = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-    stopped = {container.get("name") for container in statuses if "running" not in container.get("state", {})}
-    if any(container["name"] in stopped and _has_devices(container) for container in _containers(pod)):
+    with_devices = [container for container in statuses if devices.get(container.get("name"))]
+    if any("running" not in container.get("state", {}) for container in with_devices):
         yield "stopped-container-with-devices"
+    elif any(container.get("restartCount") for container in with_devices):
+        yield "restarted-container-with-devices"
+    names = (pod["spec"].get("runtimeClassName") or "", *(name for names in devices.values() for name in names))
+    if any(name.startswith("nvidia") for name in names):
+        yield "nvidia-gpu"
 
 
 def _containers(pod: Json) -> tuple[Json, ...]:
     return (*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"])
 
 
-def _has_devices(container: Json) -> bool:
-    """Whether it has an extended resource, which device plugins provide."""
+def _devices(container: Json) -> list[str]:
+    """Its extended resources, which device plugins provide."""
     limits = (container.get("resources") or {}).get("limits") or {}
-    return any("/" in name and "kubernetes.io/" not in name and amount != "0" for name, amount in limits.items())
+    return [name for name, amount in limits.items() if "/" in name and "kubernetes.io/" not in name and amount != "0"]
 
 
 def _probes_and_volumes(pod: Json, plugins: Mapping[str, str]) -> Iterator[PodTrait]:

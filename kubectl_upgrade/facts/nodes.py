@@ -14,6 +14,7 @@ from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
 # kubeadm's constants.LabelNodeRoleControlPlane
 CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane"
 _PATH = "/api/v1/nodes"
+_PRESSURES = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure"})
 _KEEP_AWAY = frozenset({"NoSchedule", "NoExecute"})
 # labels, taints and annotations with which virtual-kubelet, Liqo and KWOK mark their virtual Nodes
 _VIRTUAL = re.compile(r"virtual-kubelet\.io/.*|liqo\.io/type|kwok\.x-k8s\.io/node")
@@ -114,6 +115,11 @@ def node_object(raw: Json) -> NodeObject:
         runtime=info.get("containerRuntimeVersion", ""),
         kernel=info.get("kernelVersion", ""),
         architecture=info.get("architecture", ""),
+        pressures=tuple(
+            sorted(
+                c["type"] for c in status.get("conditions") or [] if c["type"] in _PRESSURES and c["status"] == "True"
+            )
+        ),
         provider_id=raw.get("spec", {}).get("providerID", ""),
         taints=tuple(
             Taint(taint["key"], taint["effect"], taint.get("value", ""))

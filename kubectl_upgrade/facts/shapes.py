@@ -266,6 +266,7 @@ class _KeptPodSpec(TypedDict, total=False):
     affinity: _Affinity | None
     tolerations: list[_Toleration] | None
     hostUsers: bool | None
+    runtimeClassName: str | None
     securityContext: dict[str, Any] | None
     containers: list[_KeptContainer]
     initContainers: list[_KeptContainer] | None
@@ -274,10 +275,12 @@ class _KeptPodSpec(TypedDict, total=False):
 
 class _NamedStatus(TypedDict, total=False):
     name: str
+    restartCount: int
     state: _State
 
 
 class _KeptPodStatus(_PodStatus, total=False):
+    qosClass: str
     initContainerStatuses: list[_NamedStatus] | None
     containerStatuses: list[_NamedStatus] | None
 

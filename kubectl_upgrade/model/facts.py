@@ -85,7 +85,9 @@ class Facts:
     tag_digests: Maybe[TagDigests] = field(default_factory=dict)
     """read only to plan, for the `images` of `pods`"""
     kept_pods: Maybe[tuple[KeptPod, ...]] = ()
-    """read only for nodes whose kubelet is upgraded without a drain"""
+    """read only for nodes whose kubelet would restart without a drain"""
+    applications_on_control_planes: bool = False
+    """a control plane node runs an application, or accepts ordinary pods; read only to plan"""
     single_replicas: tuple[SingleReplica, ...] = ()
     """read only for `--surge`"""
     running_images: Maybe[tuple[RunningImage, ...]] = NOT_ASKED
@@ -182,6 +184,8 @@ class HostFacts:
     deprecated_apis: Maybe[ApiUse] = NOT_ASKED
     """as this node's API server has counted them since it started"""
     kubelet_access: Maybe[tuple[KubeletAnswer, ...]] = NOT_ASKED
+    gpu_access: Maybe[tuple[str, ...]] = NOT_ASKED
+    """uids of the pods that would lose their GPU when systemd reloads its units"""
     components: Maybe[Components] = NOT_ASKED
     kubelet: Maybe[Kubelet] = NOT_ASKED
     endpoint: Maybe[EndpointSeen] = NOT_ASKED

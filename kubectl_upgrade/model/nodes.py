@@ -40,6 +40,8 @@ class NodeObject:
     """spec.providerID, which the cloud provider sets"""
     taints: tuple[Taint, ...] = ()
     """those that keep pods away: with the effect NoSchedule or NoExecute"""
+    pressures: tuple[str, ...] = ()
+    """those of the conditions DiskPressure, MemoryPressure and PIDPressure that are true"""
 
     @property
     def has_containerd(self) -> bool:

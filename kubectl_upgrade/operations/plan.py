@@ -9,7 +9,6 @@ from kubectl_upgrade.checks import CheckResult, run_checks
 from kubectl_upgrade.checks.air_gap import downloads_directory
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.external_etcd import snapshot_images
-from kubectl_upgrade.checks.kubelets import shrinking_nodes
 from kubectl_upgrade.checks.single_replicas import drained_single_replicas
 from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
@@ -29,7 +28,6 @@ from kubectl_upgrade.facts.hosts.packages import (
     offers_question,
     updates_question,
 )
-from kubectl_upgrade.facts.kept_pods import read_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pod_images import read_pod_images, read_tag_digests
 from kubectl_upgrade.model.download_index import VerifiedDownloads
@@ -40,6 +38,7 @@ from kubectl_upgrade.model.records import Backup
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
+from kubectl_upgrade.operations.planned_restarts import MakePlan, with_planned_restarts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_of, with_objects
 from kubectl_upgrade.planner.check_context import context_of_options
@@ -100,13 +99,11 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
     facts = await _with_compatibility(world, await ask_others_for_objects(world, facts), choice.target)
     if intermediate_error is None:
         facts = await with_dry_runs(world.cluster, facts, sorted((*intermediate_versions, choice.target)))
-    context = context_of_options(replace(options, via=intermediate_versions), facts, choice.target)
+    planned = replace(options, via=intermediate_versions)
+    context = context_of_options(planned, facts, choice.target)
     if context.replaced:
         facts = await ask_for_drains(world, facts)
-    facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
-    kept_pods = await read_kept_pods(world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
-    facts = replace(facts, kept_pods=kept_pods)
+    facts, context, planned = await _with_steps(world, facts, context, planned)
     check_results = run_checks(facts, context, options.waived)
     why = [*choice.why, *(_why_stop(stop) for stop in intermediate_versions if stop not in options.via)]
     if options.skips_drains and context.replaced:
@@ -115,7 +112,7 @@ async def check_gathered(world: World, facts: Facts, requested: RequestedVersion
     return CheckedUpgrade(
         facts=facts,
         target=choice.target,
-        options=replace(options, via=intermediate_versions),
+        options=planned,
         why=tuple(why),
         context=context,
         check_results=check_results,
@@ -152,11 +149,16 @@ def _questions_for(options: Options) -> Iterator[str]:
         yield from ("rendered", "kubelet-settings", "kubeadm-objects")
 
 
-async def _with_drains_for_settings(world: World, facts: Facts, context: CheckContext) -> tuple[Facts, CheckContext]:
-    """Include in the checks any drains that new kubelet settings require."""
-    if shrinking_nodes(facts.without(context.left_out), context).keys() <= context.undrained:
-        return facts, context
-    return await ask_for_drains(world, facts), replace(context, drains=True, drains_all=True)
+async def _with_steps(
+    world: World, facts: Facts, context: CheckContext, options: Options, make: MakePlan | None = None
+) -> tuple[Facts, CheckContext, Options]:
+    """Add what depends on the nodes that the plan restarts and drains. `make` is the planner of a rollback."""
+
+    def make_upgrade(facts: Facts, check_results: tuple[CheckResult, ...], options: Options) -> Plan:
+        return make_plan(facts, context.target, check_results, options)
+
+    facts, drafted, options = await with_planned_restarts(world, facts, context, options, make or make_upgrade)
+    return await _with_surge(world, await _with_tag_digests(world, facts), drafted, options)
 
 
 async def _with_tag_digests(world: World, facts: Facts) -> Facts:
@@ -189,8 +191,7 @@ async def _check_maintenance(world: World, options: Options, probe_workers: Prob
     target = version_to_stay_at(facts)
     facts = await ask_for_images(world, facts, snapshot_images(facts, target))
     context = context_of_options(options, facts, target)
-    facts, context = await _with_drains_for_settings(world, facts, context)
-    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
+    facts, context, options = await _with_steps(world, facts, context, options)
     more = "an upgrade would also do this" if options.renews else _HOW_TO_UPGRADE
     owned = len(facts.machines.owners)
     why = [f"Kubernetes stays at {target}; {more}"]
@@ -386,9 +387,13 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
         context_of_options(options, facts, target, rollback=True),
         config_maps_before=saved if isinstance(saved, Unknown) else saved.settings,
     )
-    facts, context, options = await _with_surge(world, await _with_tag_digests(world, facts), context, options)
+
+    def make(facts: Facts, check_results: tuple[CheckResult, ...], options: Options) -> Plan:
+        return make_rollback_plan(facts, chosen, check_results, options)
+
+    facts, context, options = await _with_steps(world, facts, context, options, make)
     check_results = run_checks(facts, context, options.waived)
-    plan = make_rollback_plan(facts, chosen, check_results, options)
+    plan = make(facts, check_results, options)
     require_recordable(plan)
     return PlannedRollback(plan, context, check_results, chosen[source])
 

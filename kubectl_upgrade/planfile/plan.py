@@ -144,14 +144,8 @@ class Plan:
 
     @property
     def drains_all(self) -> bool:
-        """Does this plan drain every node, even if its kubelet keeps its minor version?"""
-        # only `plan` has the facts that show whether new kubelet settings need drains
-        for_capacity = any(entry.check == "node-capacity" and entry.result == "info" for entry in self.preflight)
-        return any(
-            stage.has(needs_drain) or ((for_capacity or stage.steps_of(ReconfigureNode)) and stage.steps_of(DrainNode))
-            for hop in self.hops
-            for stage in hop.stages
-        )
+        """Does this plan drain every node, for updates or a reboot?"""
+        return any(stage.has(needs_drain) for hop in self.hops for stage in hop.stages)
 
     @property
     def undrained(self) -> frozenset[str]:

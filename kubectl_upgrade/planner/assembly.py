@@ -82,6 +82,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
     inputs = PassInputs(
         nodes=len(facts.linux),
         only_control_planes=len(facts.linux) == len(basis.control_planes),
+        applications_on_control_planes=facts.applications_on_control_planes,
         stages_control_planes=any(node.name in outages.down.values() for node in plan.control_planes),
         key_line=line_of_refreshed_key(facts),
         downloads=facts.downloads.digest if facts.downloads else "",

@@ -90,8 +90,6 @@ class BaseOrder:
     """drains replace the only pod of some Deployments with a rolling restart"""
     drains_all: bool = False
     """drain every node of the hop, even if its kubelet keeps its minor version"""
-    shrinking: frozenset[str] = frozenset()
-    """nodes whose new kubelet settings may not leave capacity for all pods: their stages drain"""
     undrained: frozenset[str] = frozenset()
     """nodes whose kubelets are upgraded under running pods: all control planes or none, and whole pools"""
 
@@ -104,11 +102,8 @@ class BaseOrder:
         return self._must_drain(control_planes, new_minor=new_minor)
 
     def _must_drain(self, nodes: Sequence[ControlPlane | PoolNode], *, new_minor: bool) -> bool:
-        """A kubelet of a new minor version needs a drain, and so does one that may have less capacity for pods."""
-        return self.drains_all or (new_minor and not self.skips_drains(nodes)) or self._shrinks(nodes)
-
-    def _shrinks(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
-        return any(node.name in self.shrinking and node.name not in self.undrained for node in nodes)
+        """A kubelet of a new minor version needs a drain. restart_drains.py adds those that depend on the pods."""
+        return self.drains_all or (new_minor and not self.skips_drains(nodes))
 
     def skips_drains(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:
         """Whether `--no-drain` applies to these nodes."""
@@ -185,7 +180,7 @@ class BaseOrder:
             steps=planned_steps(*with_node_marks(*steps)),
         )
 
-    def _for_pool(self, pool: Pool) -> Self:
+    def for_pool(self, pool: Pool) -> Self:
         """The same order with the pool's own limits, if it has any."""
         own = limits_of(self.label_pools, pool.name)
         if own is None:
@@ -196,7 +191,7 @@ class BaseOrder:
 
     def _workers(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
         for pool in pools:
-            own = self._for_pool(pool)
+            own = self.for_pool(pool)
             steps = with_node_marks(*own._worker(pool))  # noqa: SLF001 - the same class
             yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)
 
@@ -230,7 +225,11 @@ class BaseOrder:
 
     def _drained(self, steps: tuple[Step, ...], on_timeout: Literal["stop", "skip-node"] = "stop") -> tuple[Step, ...]:
         """Put these steps between drain-node and uncordon-node."""
-        drain = DrainNode(
+        return (self.drain(on_timeout), *steps, UncordonNode())
+
+    def drain(self, on_timeout: Literal["stop", "skip-node"] = "stop") -> DrainNode:
+        """The drain, with this order's limits."""
+        return DrainNode(
             timeout_seconds=self.drain_seconds or DRAIN_SECONDS,
             max_timeout_seconds=None if self.drain_seconds else drain_cap_seconds(None, self.pool_options.window),
             on_timeout=on_timeout,
@@ -238,4 +237,3 @@ class BaseOrder:
             keep_majority=True,
             failed_surge="evict" if self.surge else "stop",
         )
-        return (drain, *steps, UncordonNode())

@@ -1,8 +1,8 @@
 """Tells the checks what a plan does. No other module builds a CheckContext.
 
-`plan` has to ask the options, because its steps depend on the results of the checks. `apply` has to ask the steps,
-because a user may have edited them. For an unedited plan, both must agree: tests/engine/test_same_findings.py compares
-them field by field, so set a new field in both functions.
+`apply` asks the steps, because a user may have edited them. `plan` asks the options, and then the steps of a draft,
+because its final steps depend on the results of the checks. For an unedited plan, both must agree:
+tests/engine/test_same_findings.py compares them field by field, so set a new field in `with_steps_of` or in both.
 """
 
 from collections.abc import Iterator, Mapping
@@ -14,6 +14,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
+from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor, kubelet_restarts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of, upgraded_undrained
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
@@ -28,6 +29,8 @@ from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.clean_up import CleanUp
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.emulation import UpgradeAddOns
+from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.released import PinEtcd
@@ -107,7 +110,29 @@ def context_of_plan(plan: Plan, facts: Facts, run: str = "") -> CheckContext:
         renews_certificates=plan.renews_certificates,
         left_out=frozenset(node.name for node in facts.workers) - planned - set(facts.machines.owners),
     )
-    return _with_rollouts(context, facts, _skipped_rollouts(plan, facts))
+    return _with_rollouts(with_steps_of(plan, context, facts), facts, _skipped_rollouts(plan, facts))
+
+
+def with_steps_of(plan: Plan, context: CheckContext, facts: Facts) -> CheckContext:
+    """Add what the plan's steps do to each node. Restarts of a kubelet that has been replaced since are left out."""
+    if not plan.hops:
+        return context
+    running = {node.name: node.kubelet for node in facts.nodes}
+
+    def is_pending(name: str, before: Version) -> bool:
+        return name in running and (running[name] >= before if plan.is_rollback else running[name] <= before)
+
+    restarts = {
+        name: pending
+        for name, of_node in kubelet_restarts(plan).items()
+        if (pending := tuple(restart for restart in of_node if is_pending(name, restart.before)))
+    }
+    return replace(
+        context,
+        kubelet_restarts=restarts,
+        also_drained=drained_within_minor(plan),
+        writes_add_ons=bool(plan.steps_of(KubeadmApply, UpgradeAddOns)),
+    )
 
 
 def _has_only_workers_left(facts: Facts, target: Version, left_out: frozenset[str]) -> bool:

@@ -43,7 +43,7 @@ from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode
-from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 
 _DEFAULTS = Options()
 
@@ -75,6 +75,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     inputs = PassInputs(
         nodes=node_count(plan),
         only_control_planes=only_control_planes,
+        applications_on_control_planes=any(step.control_planes for step in plan.steps_of(TryPod)),
         stages_control_planes=bool(plan.steps_of(PrepareControlPlane)),
         downloads=plan.downloads,
     )

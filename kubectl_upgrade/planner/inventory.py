@@ -21,7 +21,7 @@ from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planner.label_pools import members_of
 from kubectl_upgrade.planner.options import LabelPool
 
-type _Groups = dict[tuple[Version, Version, Version, str, str, bool], list[NodeObject]]
+type _Groups = dict[tuple[Version, Version, Version, str, str, bool, bool], list[NodeObject]]
 
 
 def leader_first(facts: Facts) -> tuple[NodeObject, ...]:
@@ -79,17 +79,19 @@ def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:
     )
 
 
-def pools_of(
+def pools_of(  # noqa: PLR0913 - everything that divides workers into pools
     facts: Facts,
     way: tuple[Version, Version],
     left_out: frozenset[str] = frozenset(),
     etcd_members: frozenset[str] = frozenset(),
     label_pools: Sequence[LabelPool] = (),
+    *,
+    drained: frozenset[str] = frozenset(),
 ) -> tuple[Pool, ...]:
     """Group workers that are in the same pool by label, and have the same kubelet version, package family and patches.
     Workers that were not probed are assumed to match those that were.
 
-    `way`: the versions at the plan's start and its end. `etcd_members`: workers that get pools of their own.
+    `way`: the versions at the plan's start and its end. `etcd_members` and `drained` get pools of their own.
     """
     probed = [node for node in facts.workers if node.name in facts.hosts and node.name not in facts.machines.owners]
     default = _traits(facts, probed or list(facts.control_planes))
@@ -100,7 +102,7 @@ def pools_of(
             family, patches = _traits(facts, [node]) or default or ("apt", "none")
             on_disk = facts.kubelet_on_disk(node) or node.kubelet
             key = (node.kubelet, on_disk, _programs(facts, node, way), family, patches, node.name in etcd_members)
-            groups.setdefault(key, []).append(node)
+            groups.setdefault((*key, node.name in drained), []).append(node)
         pools += _numbered(name, groups)
     return tuple(pools)
 
@@ -108,7 +110,7 @@ def pools_of(
 def _numbered(name: str, groups: _Groups) -> list[Pool]:
     """One pool for each group. If there are several, their names get a number."""
     pools = []
-    for index, ((kubelet, on_disk, programs, family, patches, etcd), nodes) in enumerate(
+    for index, ((kubelet, on_disk, programs, family, patches, etcd, _), nodes) in enumerate(
         sorted(groups.items()), start=1
     ):
         pools.append(

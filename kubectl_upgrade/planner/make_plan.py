@@ -15,6 +15,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planner.assembly import Basis, assemble_plan, is_waived, order_of
+from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.containerd import needs_nothing
 from kubectl_upgrade.planner.dropped_gates import GivenGates
@@ -32,6 +33,7 @@ from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_n
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder, renewal_of
+from kubectl_upgrade.planner.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules.replacements import needed_replacements
 
@@ -39,6 +41,8 @@ from kubectl_upgrade.rules.replacements import needed_replacements
 _TARGET_CHECKS = frozenset(
     {"known-minor", "upgrade-path", "versions-at-most-target", "containerd-offered", "undrained-hops"}
 )
+# the checks whose results decide which stages a plan has
+SHAPING_CHECKS = _TARGET_CHECKS | {"etcd-minimum"}
 
 
 def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, ...], options: Options) -> Plan:
@@ -55,7 +59,9 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
         for node in leader_first(facts)
     )
     etcd_members = workers_with_etcd(facts) if options.maintenance else frozenset()
-    pools = pools_of(facts, (start, target), left_out, etcd_members, options.label_pools)
+    pools = pools_of(
+        facts, (start, target), left_out, etcd_members, options.label_pools, drained=options.drained_for_pods
+    )
     managed = managed_of(facts)
     renewal = renewal_of(facts, reconfigure=options.reconfigure, certificates=options.renew_certificates)
     basis = Basis(
@@ -71,7 +77,7 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
             hops = _hops(basis, start, target, managed)
         if options.maintenance or (options.same_version and not options.renews):
             hops = _maintained(basis, target, hops)
-    plan = assemble_plan(basis, (start, target), hops)
+    plan = assemble_plan(basis, (start, target), tuple(_with_drains(basis, hop) for hop in hops))
     if plan.is_maintenance:
         managed = ManagedEntries()  # their nodes are only replaced when the version changes
     return replace(
@@ -79,6 +85,16 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
         machine_deployments=managed.deployments,
         cluster_topologies=managed.topologies,
         reviewed_configuration=_reviewed_configuration(facts) if options.reconfigure and hops else None,
+    )
+
+
+def _with_drains(basis: Basis, hop: Hop) -> Hop:
+    """Call this after `_maintained`: a node is maintained only once, in the drain that it has anyway."""
+    facts, options = basis.planned_facts, basis.options
+    order = order_of(BaseOrder, (hop.from_, hop.to), basis.facts, basis.check_results, options)
+    shrinking = shrinking_in_reconfiguration(facts) if hop.is_maintenance else shrinking_in_upgrade(facts, hop.to)
+    return with_restart_drains(
+        hop, order, basis.pools, options.drained_for_pods, frozenset(shrinking) - order.undrained
     )
 
 
@@ -95,7 +111,6 @@ def _renewal_hops(basis: Basis, target: Version, renewal: Renewal) -> tuple[Hop,
         renewal=renewal,
         settings=settings_to_keep(basis.facts, add_ons=renewal.add_ons) if renewal.settings else {},
         drains_all=basis.options.maintenance is not None,
-        shrinking=frozenset(shrinking_in_reconfiguration(basis.planned_facts) if renewal.settings else ()),
     )
     return (Hop(from_=target, to=target, stages=order.renewal_stages(basis.control_planes, basis.pools)),)
 
@@ -156,7 +171,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             gates=GivenGates.of(facts),
             control_planes_done=are_upgraded(control_planes, to) and control_planes_are_done(facts, to),
             drains_all=drains_all,
-            shrinking=frozenset(shrinking_in_upgrade(basis.planned_facts, to)),
+            may_drain=bool(options.drained_for_pods or shrinking_in_upgrade(basis.planned_facts, to)),
         )
 
     hops = hops_of(way, start, control_planes, pools, order, managed)

@@ -106,6 +106,8 @@ class Options:
     """start a replacement before the only pod of a Deployment stops"""
     surged: tuple[str, ...] = ()
     """the Deployments for which that is possible; planning fills this in"""
+    drained_for_pods: frozenset[str] = frozenset()
+    """the nodes on which a restart of the kubelet would fail pods; planning fills this in"""
     pool_options: PoolOptions = field(default_factory=PoolOptions)
     selection: Selection = field(default_factory=Selection)
     label_pools: tuple[LabelPool, ...] = ()
@@ -137,7 +139,7 @@ class Options:
 
     @property
     def renews(self) -> bool:
-        """Does kubeadm regenerate files without an upgrade? No node is drained for that."""
+        """Does kubeadm regenerate files without an upgrade?"""
         return self.reconfigure or self.renew_certificates
 
     @property

@@ -53,6 +53,8 @@ class Order(BaseOrder):
     gates: GivenGates = field(default_factory=GivenGates)
     etcd_tag: str = ""
     """image tag to which etcd is upgraded before the hop; empty when that is not needed"""
+    may_drain: bool = False
+    """restart_drains.py may add drains to this hop"""
     control_planes_done: bool = False
     """an earlier run has completed this hop on the control planes, including kubeadm's ConfigMaps and add-ons"""
 
@@ -155,7 +157,7 @@ class Order(BaseOrder):
             ),
         )
         needed = [stage for stage in stages if stage.targets and stage.steps]
-        drains = any(stage.steps_of(DrainNode) for stage in needed)
+        drains = self.may_drain or any(stage.steps_of(DrainNode) for stage in needed)
         return tuple(stage for stage in needed if drains or not stage.steps_of(ForecastDrains))
 
     def _dropped_on_nodes(
@@ -189,7 +191,7 @@ class Order(BaseOrder):
                 *replace,
                 KubeadmApply(version=self.to, preflight=False, emulated=self._emulated),
             ),
-            after_first=(self._wait_add_ons(),) if drains and early_add_ons else (),
+            after_first=(self._wait_add_ons(),) if (drains or self.may_drain) and early_add_ons else (),
             others=(
                 *replace,
                 KubeadmNode(version=self.to, ignore_preflight_errors=self._ignored(others), emulated=self._emulated),

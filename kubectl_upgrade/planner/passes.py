@@ -22,6 +22,7 @@ class PassInputs:
     nodes: int
     """how many Linux nodes the cluster has"""
     only_control_planes: bool
+    applications_on_control_planes: bool
     stages_control_planes: bool = False
     """the drain of a control plane node takes a workload down"""
     key_line: str | None = None
@@ -36,7 +37,11 @@ class PassInputs:
 def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
     """Run all passes in order. Each sees the stages and steps that the earlier ones have added."""
     hops = with_staged_control_planes(plan.hops) if inputs.stages_control_planes else plan.hops
-    hops = with_pod_test(hops, inputs.nodes, plan.undrained, only_control_planes=inputs.only_control_planes)
+    # pods that keep running under a new minor version would hide that no new one can start
+    tested = plan.undrained
+    if inputs.applications_on_control_planes:
+        tested = frozenset(node.name for node in plan.control_planes)
+    hops = with_pod_test(hops, inputs.nodes, tested, only_control_planes=inputs.only_control_planes)
     hops = with_key_refresh(hops, inputs.key_line, inputs.nodes)
     hops = with_uploads(hops, inputs.downloads, inputs.nodes)
     hops = with_hooks(hops, inputs.hooks)

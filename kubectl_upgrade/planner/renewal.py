@@ -75,7 +75,7 @@ def renewal_of(facts: Facts, *, reconfigure: bool, certificates: bool) -> Renewa
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RenewalOrder(BaseOrder):
     """Builds the stages in which kubeadm regenerates files. Containers keep running, so nodes are drained only if their
-    operating system is maintained too, or if the kubelet's new settings may not leave capacity for all pods.
+    operating system is maintained too, or if the kubelet's restart would fail pods (restart_drains.py).
     """
 
     renewal: Renewal
@@ -95,7 +95,7 @@ class RenewalOrder(BaseOrder):
             Stage(
                 stage="control-planes",
                 targets=nodes,
-                steps=planned_steps(*with_node_marks(*self._renewed(control_planes))),
+                steps=planned_steps(*with_node_marks(*self._renewed())),
             ),
             Stage(stage="upgrade-add-ons", targets=nodes[:1], steps=only_if(add_ons, UpgradeAddOns(version=self.to))),
             Stage(stage="add-ons", targets="cluster", steps=only_if(add_ons, self._wait_add_ons())),
@@ -118,18 +118,18 @@ class RenewalOrder(BaseOrder):
     def _tried(self) -> tuple[PlannedStep, ...]:
         return only_if(self.trial, TryControlPlane(version=self.to, add_ons=self.renewal.add_ons))
 
-    def _renewed(self, control_planes: tuple[ControlPlane, ...]) -> tuple[Step, ...]:
+    def _renewed(self) -> tuple[Step, ...]:
         steps: tuple[Step, ...] = (RenewCertificates(), *self._settled(self.to))
         if self.renewal.settings:
             step = ReconfigureNode(names=self.renewal.names, renew_certificates=self.renewal.certificates)
             steps = (step, WaitNode(), *self._settled(self.to))
-        return self._drained(steps) if self.drains_all or self._shrinks(control_planes) else steps
+        return self._drained(steps) if self.drains_all else steps
 
     def _reconfigured(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
         for pool in pools:
-            own = self._for_pool(pool)
+            own = self.for_pool(pool)
             steps: tuple[Step, ...] = (ReconfigureNode(), WaitNode()) if self.renewal.settings else ()
-            if self.drains_all or self._shrinks(pool.nodes):
+            if self.drains_all:
                 steps = own._drained(steps, own.pool_options.on_drain_timeout)  # noqa: SLF001 - the same class
             steps = with_node_marks(*steps)
             yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)

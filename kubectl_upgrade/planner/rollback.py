@@ -21,6 +21,7 @@ from kubectl_upgrade.planner.backups import target_of, with_objects
 from kubectl_upgrade.planner.base_order import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.base import Step
@@ -53,7 +54,8 @@ def make_rollback_plan(
     control_planes = tuple(
         replace(control_plane_entry(facts, node), backup=backups[node.name].name) for node in leader_first(facts)
     )
-    pools = pools_of(facts, (newest, to), left_out_of(facts, options.selection, rollback=True))
+    left_out = left_out_of(facts, options.selection, rollback=True)
+    pools = pools_of(facts, (newest, to), left_out, drained=options.drained_for_pods)
     etcd_before = min(map(_etcd, backups.values()), key=_etcd_order)
     # a single member never runs alongside a newer one
     directly = len(control_planes) == 1 or "etcd-minimum" in options.waived
@@ -71,11 +73,10 @@ def make_rollback_plan(
         last=frozenset(holders(facts)),
     )
     moving = tuple(pool for pool in pools if max(kubelets_of(pool)) > to or pool.programs is not None)
-    hops = (
-        ()
-        if blockers(check_results)
-        else (Hop(from_=newest, to=to, stages=order.rollback_stages(control_planes, moving)),)
-    )
+    hops: tuple[Hop, ...] = ()
+    if not blockers(check_results):
+        hop = Hop(from_=newest, to=to, stages=order.rollback_stages(control_planes, moving))
+        hops = (with_restart_drains(hop, order, pools, options.drained_for_pods, frozenset()),)
     restored = replace(facts, kubeadm_config=_restored_configuration(facts, order.objects_on))
     basis = Basis(
         facts=restored, check_results=check_results, options=options, control_planes=control_planes, pools=pools

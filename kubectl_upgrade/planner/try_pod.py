@@ -11,8 +11,8 @@ from kubectl_upgrade.planner.base_order import at_once
 from kubectl_upgrade.steps.binaries import FetchPackages
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.steps.renewal import RenewCertificates
 from kubectl_upgrade.steps.run_label import UnmarkNode
-from kubectl_upgrade.steps.traits import changes_kubelet
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode
 
@@ -21,11 +21,14 @@ _CONTROL_PLANE_TEST = planned_steps(TryPod(every_worker=True, control_planes=Tru
 
 
 def with_pod_test(
-    hops: tuple[Hop, ...], nodes: int, undrained: frozenset[str], *, only_control_planes: bool
+    hops: tuple[Hop, ...], nodes: int, tested_control_planes: frozenset[str], *, only_control_planes: bool
 ) -> tuple[Hop, ...]:
     """Add the test to every stage that needs it, and the baseline to the first hop. `nodes` is the cluster's size."""
-    tested = tuple(replace(hop, stages=tuple(_with_test(stage, undrained) for stage in hop.stages)) for hop in hops)
-    # A cluster without workers has no test, but needs the baseline if it is drained: its pods must start again.
+    tested = tuple(
+        replace(hop, stages=tuple(_with_test(stage, tested_control_planes, nodes) for stage in hop.stages))
+        for hop in hops
+    )
+    # A cluster without workers needs the baseline even without a test if it is drained: its pods must start again.
     drains_without_workers = only_control_planes and any(hop.steps_of(DrainNode) for hop in hops)
     if tested == hops and not drains_without_workers:
         return hops
@@ -35,13 +38,13 @@ def with_pod_test(
     return (replace(first, stages=_with_baseline(first.stages, baseline, nodes)), *others)
 
 
-def _with_test(stage: Stage, undrained: frozenset[str]) -> Stage:
-    """Add try-pod to a stage that restarts workers, or that replaces the kubelets of undrained control planes."""
+def _with_test(stage: Stage, control_planes: frozenset[str], nodes: int) -> Stage:
+    """Add try-pod to a stage that finishes the change of workers, or of these control planes."""
     kinds = [type(entry.step) for entry in stage.steps]
-    is_undrained_control_plane = isinstance(stage.targets, tuple) and undrained.issuperset(stage.targets)
-    if is_undrained_control_plane and stage.has(changes_kubelet):
-        # Its pods keep running, which would hide that no new one can start.
-        index = kinds.index(UnmarkNode)
+    is_tested = isinstance(stage.targets, tuple) and control_planes.issuperset(stage.targets)
+    if is_tested and stage.steps_of(WaitNode, WaitMachine, RenewCertificates):
+        # The evicted pods of an only node have nowhere else to go, so the test must not delay them.
+        index = kinds.index(UncordonNode if UncordonNode in kinds and nodes > 1 else UnmarkNode)
         return replace(stage, steps=(*stage.steps[:index], *_CONTROL_PLANE_TEST, *stage.steps[index:]))
     if not stage.works_on_pool or not stage.steps_of(WaitNode, WaitMachine):
         return stage

@@ -59,7 +59,7 @@ def scoped_waivers(
 def no_drain_offer(facts: Facts, context: CheckContext, check_results: Sequence[CheckResult]) -> str:
     """A sentence that suggests `--no-drain` if it is allowed and would resolve a finding; otherwise empty."""
     checks = dict.fromkeys(entry.check for entry in check_results if _DRAIN_PROBLEMS.get(entry.check) == entry.result)
-    if not checks or context.drains_all or context.same_version:
+    if not checks or context.drains_all or context.same_version or context.averted_restarts:
         return ""
     facts = facts.without(context.left_out)
     context = replace(context, undrained=frozenset(node.name for node in facts.linux) - context.machine_nodes)

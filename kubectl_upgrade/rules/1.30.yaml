@@ -3,6 +3,14 @@ minor: "1.30"
 cgroupV1: supported
 endOfLife: {date: "2025-07-15", source: "https://github.com/kubernetes/website/blob/main/data/releases/eol.yaml"}
 
+undrained:
+  hazards:
+  - pods: restarted-container-with-devices
+    first: 1.30.0
+    what: a restarted kubelet can fail a running pod whose container has a device and has restarted before
+    fix: recreate these pods, or upgrade to v1.34.7, v1.35.4, v1.36.0 or later
+    source: https://github.com/kubernetes/kubernetes/pull/135485
+
 images:
 - first: 1.30.0
   last: 1.30.4

@@ -20,6 +20,13 @@ undrained:
   tested: true
   # until the feature gate ChangeContainerStatusOnKubeletRestart was turned off in v1.35
   resetsReadiness: true
+  hazards:
+  - pods: restarted-container-with-devices
+    first: 1.34.0
+    last: 1.34.6
+    what: a restarted kubelet can fail a running pod whose container has a device and has restarted before
+    fix: recreate these pods, or upgrade to v1.34.7, v1.35.4, v1.36.0 or later
+    source: https://github.com/kubernetes/kubernetes/pull/135485
 
 images:
 - first: 1.34.0

@@ -14,6 +14,12 @@ undrained:
     what: a restarted kubelet no longer restarts the crashed containers of a pod whose sidecar has a startupProbe
     fix: upgrade to v1.35.4 or later instead, or recreate the pods after the upgrade
     source: https://github.com/kubernetes/kubernetes/pull/137885
+  - pods: restarted-container-with-devices
+    first: 1.35.0
+    last: 1.35.3
+    what: a restarted kubelet can fail a running pod whose container has a device and has restarted before
+    fix: recreate these pods, or upgrade to v1.34.7, v1.35.4, v1.36.0 or later
+    source: https://github.com/kubernetes/kubernetes/pull/135485
   - pods: awaiting-user-namespace
     first: 1.35.11
     once: true

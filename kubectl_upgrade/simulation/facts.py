@@ -15,6 +15,7 @@ from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.kubelet_config import shared_config
 from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.readmission import gpu_access_fact
 from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.world import FactOutput
 
@@ -306,6 +307,7 @@ def _encoded(data: object) -> str:
 # name of the script → its model
 FACTS: dict[str, Callable[..., list[str]]] = {
     "boot": _boot,
+    "gpu-access": gpu_access_fact,
     "host": _host,
     "identity": _identity,
     "packages": _packages,

@@ -13,6 +13,7 @@ CRI_SOCKET = "kubeadm.alpha.kubernetes.io/cri-socket"
 RUNTIME = "unix:///run/containerd/containerd.sock"
 # what kubeadm sets for CoreDNS
 DNS_RESOURCES = {"limits": {"memory": "170Mi"}, "requests": {"cpu": "100m", "memory": "70Mi"}}
+_PRIORITY_CLASSES = {"kube-dns": "system-cluster-critical", "kube-proxy": "system-node-critical"}
 KUBE_SYSTEM = "kube-system"
 CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane"
 UNSCHEDULABLE_TAINT = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
@@ -101,6 +102,8 @@ def pod(  # noqa: PLR0913 - a pod is all of these
     spec: Json = {"containers": [{"name": image.rpartition("/")[2].partition(":")[0], "image": image}]}
     if anywhere:
         spec["tolerations"] = [{"key": CONTROL_PLANE_LABEL, "effect": "NoSchedule"}]
+    if priority := _PRIORITY_CLASSES.get(labels.get("k8s-app", "")):
+        spec["priorityClassName"] = priority
     if node:
         spec["nodeName"] = node
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": {"phase": "Pending"}}

@@ -8,6 +8,7 @@ from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, NODES, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.node_events import record_removal
+from kubectl_upgrade.simulation.readmission import readmit_pods
 
 # seconds
 # the Node shows the new version some seconds after the kubelet's restart (lab)
@@ -26,6 +27,7 @@ def start_kubelet(cluster: ModelCluster, node: Node) -> str | None:
             _replace_all_static_pods(cluster, node)
         kubelet.version, kubelet.restarts, kubelet.log = version, 0, ()
         kubelet.via_endpoint = kubelet.conf_via_endpoint
+        readmit_pods(cluster, node)
         cluster.later(REPORTED_AFTER, lambda: _report(cluster, node))
     else:
         kubelet.restarts += 1

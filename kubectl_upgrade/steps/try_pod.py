@@ -80,7 +80,7 @@ class TryPod(Step):
     final: bool = False
     """the plan is rejected if a later step of the hop changes the worker's software"""
     control_planes: bool = False
-    """also test control planes"""
+    """also test control plane nodes; `plan` sets this if they run applications, and with `--no-drain`"""
 
     def effects(self, site: Site) -> Effects:
         return () if site.is_control_plane and not self.control_planes else (TEST_POD,)

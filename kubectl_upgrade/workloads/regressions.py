@@ -5,6 +5,7 @@ from collections.abc import Collection, Container, Iterator
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS
 from kubectl_upgrade.workloads.excuses.rollouts import redeployed_excuse, replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import (
     Scope,
@@ -37,8 +38,6 @@ _MISSING = {
     DAEMON_SET: "it has no pod there",
 }
 _STATES = {NODE: "is not Ready", CONDITION: "is new on {}"}
-# by default, the kubelet keeps a pressure condition for five minutes after it has freed enough resources
-_PRESSURE_SECONDS = 600
 # a failure is widespread if it affects more than this share of the workloads or nodes, and at least this many
 _WIDESPREAD_SHARE, _WIDESPREAD_COUNT = 0.2, 3
 
@@ -168,7 +167,7 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
                 reason=_reason(pod) if pod else _MISSING[workload.kind],
                 replica=pod,
                 terminates_at=pod.terminates_at if pod else 0,
-                seconds=_PRESSURE_SECONDS if workload.kind == CONDITION else 0,
+                seconds=PRESSURE_SECONDS if workload.kind == CONDITION else 0,
             )
 
 

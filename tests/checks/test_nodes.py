@@ -98,8 +98,10 @@ def test_nodes_cordoned_by_others_are_reported() -> None:
     own = "upgrade-cp.node-restriction.kubernetes.io/cordoned-by"
     facts = sample_facts(nodes={"w1": {"cordoned": True}, "cp1": {"cordoned": True, "annotations": {own: "12345678"}}})
     golden.check(results_of(facts, "cordoned-nodes", short_run_id="12345678"), "info", "w1")
-    all_of_them = sample_facts(nodes={name: {"cordoned": True} for name in ("w1", "w2")})
-    golden.check(results_of(all_of_them, "cordoned-nodes")[0], "warn")
+    workers = {name: {"cordoned": True} for name in ("w1", "w2")}
+    reserved = {name: {"taints": (Taint("control-plane", "NoSchedule"),)} for name in ("cp1", "cp2", "cp3")}
+    golden.check(results_of(sample_facts(nodes=workers | reserved), "cordoned-nodes")[0], "warn")
+    assert results_of(sample_facts(nodes=workers), "cordoned-nodes")[0].startswith("info"), "control planes take pods"
 
 
 def test_left_out_workers_are_reported_and_not_counted_as_drained() -> None:

@@ -86,8 +86,8 @@ async def test_pods_that_no_longer_match_their_node():
     assert (
         await results(model, "pod-readmission", options=replace(NO_DRAIN, selection=Selection(exclude=("w1",)))) == []
     )
-    for options in (Options(), NO_DRAIN):
-        assert await results(model, "pod-readmission", PATCH, options) == ["warn w1"]
+    assert await results(model, "pod-readmission", PATCH, Options()) == ["info w1"]
+    assert await results(model, "pod-readmission", PATCH, NO_DRAIN) == ["blocker w1"]
 
 
 async def test_only_a_no_execute_taint_fails_pods():
@@ -96,7 +96,7 @@ async def test_only_a_no_execute_taint_fails_pods():
         add_pod(model, f"on-{name}", name)
         model.node_object(model.nodes[name])["spec"]["taints"] = [{"key": "gpu", "value": "a", "effect": effect}]
     add_pod(model, "tolerant", "w1", tolerations=[{"key": "gpu", "operator": "Exists"}])
-    (finding,) = findings((await checked(model, NEXT)).check_results, "pod-readmission")
+    _of_daemon_sets, finding = findings((await checked(model, NEXT)).check_results, "pod-readmission")
     assert finding.startswith("blocker w1")
     assert "shop/on-w1" in finding
     assert "tolerant" not in finding
@@ -105,8 +105,8 @@ async def test_only_a_no_execute_taint_fails_pods():
 @pytest.mark.parametrize(
     ("resource", "state", "expected"),
     [
-        ("nvidia.com/gpu", "terminated", ["blocker w1"]),
-        ("nvidia.com/gpu", "running", []),
+        ("example.org/fpga", "terminated", ["blocker w1"]),
+        ("example.org/fpga", "running", []),
         ("hugepages-2Mi", "terminated", []),
     ],
 )
@@ -135,10 +135,6 @@ async def test_apply_finds_a_pod_that_is_newer_than_the_plan():
     add_pod(model, "db", "w1", nodeSelector={"disk": "ssd"})
     with pytest.raises(PreflightError, match=r"pod-readmission.*shop/db"):
         await examine(simulated_world(model), plan)
-
-    stored = replace(plan, waivers=NO_DRAIN.waivers)
-    check_results = (await examine(simulated_world(model), stored)).check_results
-    assert [line.split()[0] for line in findings(check_results, "pod-readmission")] == ["warn"]
 
 
 async def test_a_waiver_covers_only_the_workloads_that_the_plan_lists():
@@ -172,8 +168,8 @@ async def test_pods_that_cannot_be_listed_are_not_taken_for_safe():
 @pytest.mark.parametrize(
     ("kubelet", "to", "pods"),
     [
-        ("v1.34.4", "v1.35.3", ["sidecar-with-startup-probe"]),
-        ("v1.35.1", "v1.35.2", ["sidecar-with-startup-probe"]),
+        ("v1.34.4", "v1.35.3", ["sidecar-with-startup-probe", "restarted-container-with-devices"]),
+        ("v1.35.1", "v1.35.2", ["sidecar-with-startup-probe", "restarted-container-with-devices"]),
         ("v1.35.3", "v1.35.4", []),
         ("v1.35.10", "v1.35.12", ["awaiting-user-namespace"]),
         ("v1.35.11", "v1.35.12", []),

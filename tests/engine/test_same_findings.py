@@ -18,6 +18,7 @@ from tests.support.no_drain import NO_DRAIN, waiving
 from tests.support.operator import Operator
 from tests.support.renewal import with_kubelet_setting, with_new_settings
 from tests.support.surge import add_deployment
+from tests.support.workloads import add_stateful_set
 
 FROM, PATCH, NEXT, TWO_HOPS = "v1.35.3", "v1.35.4", "v1.36.3", "v1.37.3"
 REBOOT = Maintenance(updates="security", reboot="always")
@@ -77,6 +78,13 @@ async def shrinking_kubelets():
     return with_kubelet_setting("kubeReserved: {memory: 2Gi}", FROM)
 
 
+async def rejected_pods():
+    model = sample(3, 2, FROM)
+    for node in ("cp2", "w2"):
+        add_stateful_set(model, f"archive-{node}", node, pod={"nodeSelector": {"disk": "ssd"}})
+    return model
+
+
 CLUSTERS = [
     ordinary,
     one_node,
@@ -85,6 +93,7 @@ CLUSTERS = [
     external_etcd,
     machine_deployment,
     shrinking_kubelets,
+    rejected_pods,
 ]
 
 
@@ -94,7 +103,7 @@ def findings(check_results):
 
 def meaning(context, facts):
     """The fields of a context, with those about drains replaced by their effect."""
-    only_planning = {"planning", "one_restart", "config_maps_before"}
+    only_planning = {"planning", "one_restart", "config_maps_before", "averted_restarts"}
     found = {one.name: getattr(context, one.name) for one in fields(context) if one.name not in only_planning}
     drained = [node.name for node in context.drained(facts.nodes)]
     own = set(drained) - context.replaced
@@ -124,6 +133,8 @@ async def test_apply_finds_nothing_that_plan_did_not(make, kind):
     to, options = KINDS[kind]
     if options is NO_DRAIN and make is shrinking_kubelets:
         options = waiving("node-capacity")
+    if options is NO_DRAIN and make is rejected_pods:
+        options = waiving("pod-readmission")
     await plan_and_compare(model, to, options)
 
 

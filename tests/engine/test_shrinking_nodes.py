@@ -9,6 +9,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
+from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
@@ -37,7 +38,7 @@ async def test_a_reconfiguration_drains_and_says_why() -> None:
     operator = Operator(with_kubelet_setting(f"{RESERVED}\nmaxPods: 50", AT))
     plan = await planned(operator, RECONFIGURE)
     assert draining(plan) == ["control-planes", "workers"]
-    assert plan.drains_all, "apply checks the drains, too"
+    assert drained_within_minor(plan) == operator.model.nodes.keys(), "apply checks the drains, too"
     (reason,) = reasons(plan)
     assert lines_with(reason, "not fit", "kubeReserved, maxPods")
     await operator.apply(plan)

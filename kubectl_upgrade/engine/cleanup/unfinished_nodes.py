@@ -11,6 +11,7 @@ from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.targets import Target, Worker
+from kubectl_upgrade.steps.traits import restarts_kubelet
 
 LEFT, REPLACED = "has left the cluster", "was replaced after the plan was created"
 # how long to retry when asking the API whether a failed worker still exists
@@ -23,8 +24,8 @@ async def skip_node(run: Run, past: PastActions, skipped: NodeSkippedError) -> N
     Raises StepError if the node is partly upgraded: a user uncordoned it, and its new pods cannot be evicted.
     """
     hop, stage, target = past.stage_target
-    drained = next(planned for planned in stage.steps if isinstance(planned.step, DrainNode))
-    acted = [planned.name for planned in past.actions_after(drained) if past.has_acted(planned)]
+    first = next(one for one in stage.steps if isinstance(one.step, DrainNode) or restarts_kubelet(one.step))
+    acted = [planned.name for planned in past.actions_after(first) if past.has_acted(planned)]
     if acted:
         done = f"{target.name} is partly upgraded ({', '.join(acted)} done)"
         raise StepError(f"{done}, so it cannot be skipped: {skipped}", fix=skipped.fix) from skipped

@@ -12,6 +12,7 @@ from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
+from kubectl_upgrade.engine.gates.node_pressure import wait_for_pressure_to_end
 from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.overrun import reporting_overrun
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
@@ -94,7 +95,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(DrainNode, before=take_pull_baseline),
     Handling(DrainNode, before=confirm_images, around=turn_to_drain),
     Handling(UncordonNode, after=end_turn),
-    Handling(Step, after=note_kubelet_restart),
+    Handling(Step, before=wait_for_pressure_to_end, after=note_kubelet_restart),
     Handling(RebootStep, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
     Handling(WaitMachine, after=require_pull_after_boot),

@@ -22,7 +22,7 @@ from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
 from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.hosts.packages import changed_files_question
-from kubectl_upgrade.facts.kept_pods import read_kept_pods
+from kubectl_upgrade.facts.kept_pods import ask_for_kept_pods
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.pod_images import read_pod_images
@@ -38,6 +38,7 @@ from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
+from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor
 from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
@@ -120,8 +121,8 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
             facts = await with_dry_runs(world.cluster, facts, [hop.to for hop in plan.hops])
     notes += check_workers_without_uploads(plan, facts, drifts, is_resumed=bool(comparison.run))
     context = context_of_plan(plan, facts, comparison.run)
-    read_pods = partial(read_kept_pods, world.cluster, context.upgraded_under_pods(facts.nodes), context.undrained)
-    facts = replace(facts, kept_pods=await retry_api(world.clock, read_pods, PREFLIGHT_RETRY_SECONDS))
+    with_pods = partial(ask_for_kept_pods, world, facts, context.restarts_under_pods.keys(), context.undrained)
+    facts = await retry_api(world.clock, with_pods, PREFLIGHT_RETRY_SECONDS)
     if plan.downloads:
         pod_images = await retry_api(world.clock, partial(read_pod_images, world.cluster), PREFLIGHT_RETRY_SECONDS)
         facts = replace(facts, pod_images=pod_images, downloads=downloads)
@@ -171,7 +172,7 @@ async def compare(world: World, plan: Plan, history: History | None = None, *, r
     # an API server may be restarting: the run's client may have died during its upgrade
     namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE), PREFLIGHT_RETRY_SECONDS)
     require_planned_cluster(plan, namespace["metadata"]["uid"])
-    target = None if plan.drains_all else plan.cluster.to
+    target = None if plan.drains_all or drained_within_minor(plan) else plan.cluster.to
     questions: tuple[str, ...] = ("reboot",) if plan.steps_of(RebootStep) else ()
     if questions or plan.steps_of(InstallUpdates):
         questions += ("etcd-services",)

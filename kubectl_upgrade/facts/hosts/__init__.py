@@ -51,6 +51,7 @@ FACTS: Mapping[str, Fact] = {
     "run": Fact(runs.run, on="all", on_demand=False, recorded=True),
     "host": Fact(machine.host, on="all", on_demand=False, recorded=True),
     "boot": Fact(machine.boot, on="all", on_demand=True),
+    "gpu-access": Fact(machine.gpu_access, on="all", on_demand=True),
     "identity": Fact(machine.identity, on="all", on_demand=False),
     "packages": Fact(packages.packages, on="all", on_demand=False, recorded=True),
     "kubeadm": Fact(kubeadm.kubeadm, on="all", on_demand=False, recorded=True),

@@ -60,6 +60,12 @@ def _cgroup(text: str) -> Literal["v1", "v2"]:
 
 
 @parser
+def gpu_access(lines: Lines) -> tuple[str, ...]:
+    """The uids of the pods whose access to a GPU systemd would revoke."""
+    return tuple(lines.all("revocable"))
+
+
+@parser
 def identity(lines: Lines) -> Identity:
     """Which node of which cluster a machine is."""
     authorities = lines.all("authority")

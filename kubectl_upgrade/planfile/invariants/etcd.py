@@ -10,8 +10,9 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, Resol
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.hooks import NodeHook
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
@@ -30,7 +31,7 @@ _ALLOWED_WITH: dict[type[Step], tuple[type[Step], ...]] = {
         *(MarkNode, KubeletViaEndpoint, MoveEtcd, KubeletViaOwnApiserver),
         *(WaitControlPlane, WaitEtcd, UnmarkNode),
     ),
-    ReplaceEtcd: (MarkNode, ReplaceEtcd, WaitControlPlane, WaitEtcd, UnmarkNode),
+    ReplaceEtcd: (MarkNode, DrainNode, ReplaceEtcd, WaitControlPlane, WaitEtcd, UncordonNode, UnmarkNode, NodeHook),
     PullEtcd: (PullEtcd,),
     PinEtcd: (PinEtcd,),
     UnpinEtcd: (UnpinEtcd,),
@@ -125,7 +126,8 @@ def etcd_moves_under_a_pin(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _upgrades_control_plane(stage: ResolvedStage) -> bool:
-    begins = stage.stage.has(is_a(InstallKubeadm, DrainNode, KubeadmUpgrade), changes_only_kubelet)
+    begins = stage.stage.has(is_a(InstallKubeadm, KubeadmUpgrade), changes_only_kubelet)
+    begins |= bool(stage.stage.steps_of(DrainNode)) and not stage.stage.steps_of(ReplaceEtcd)
     return begins and bool(stage.control_planes)
 
 
