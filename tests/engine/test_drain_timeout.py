@@ -1,5 +1,6 @@
 """The phases of a drain share its timeout, and a maintenance window reserves that timeout and what the pods declare."""
 
+import re
 from contextlib import nullcontext
 from dataclasses import replace
 
@@ -8,11 +9,12 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import StepEnds
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.planner.options import PoolOptions
-from tests.support.add_ons import DEFAULTS, is_cordoned
+from tests.support import harm
+from tests.support.add_ons import DEFAULTS, add_pdb, is_cordoned
 from tests.support.apps import App
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, pods_of, stop
-from tests.support.operator import when_stage_begins, when_step_ends
+from tests.support.operator import when_noted, when_stage_begins, when_step_ends
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
 from tests.support.workloads import add_job, add_pod, add_stateful_set, has_failed, local_volume, was_evicted
 
@@ -92,3 +94,21 @@ async def test_a_later_worker_needs_the_drain_timeout_and_what_its_pods_declare_
         assert "window" not in (await operator.apply(plan)).with_downtime()
     assert ("w2" in upgraded_workers(operator), is_cordoned(operator.model, "w2")) == (fits, False)
     assert "has closed" not in notes(operator)
+
+
+async def test_an_overrun_is_reported_when_the_window_closes_and_in_the_result():
+    operator, noted_at = small(workers=2), []
+    plan, model = await windowed(operator), operator.model
+    # Each replica waits for the replacement of the last one, which no pod declares, so the drain takes 1,500 s.
+    harm.deploy(model, "search", *["w1"] * 4)
+    add_pdb(model, "search", {"k8s-app": "search"}, maxUnavailable=1)
+    harm.start_slowly(model, {"search": 500})
+    set_clock(model, "2026-01-01T22:37:00")
+    when_noted(operator, "has closed, and w1", lambda: noted_at.append(f"{operator.world().clock.now():%H:%M:%S}"))
+    with pytest.raises(WindowClosedError) as stopped:
+        await operator.apply(plan)
+    assert (noted_at, upgraded_workers(operator)) == (["23:00:00"], {"w1"})
+    sentence = stopped.value.downtime.partition("outside the maintenance window")[2]
+    assert re.fullmatch(r": w1 [2-5] min( \d+ s)?\.", sentence)
+    set_clock(model, "2026-01-02T22:00:00")
+    assert (await operator.apply(plan)).with_downtime().endswith(sentence)

@@ -292,7 +292,7 @@ async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
     model.nodes["w1"].max_pods = len(model.store.pods_on("w1")) + 2
     await operator.apply(await operator.plan())
     assert passed(operator) == WORKERS[1:]
-    assert len(created_pods(operator)) == 4 + 4
+    assert len(created_pods(operator)) == 4 + 4 + 5  # baselines, tests, and one before each drain
     assert "maximum number of pods" in notes(operator)[0]
 
 
@@ -320,7 +320,7 @@ async def test_pods_run_in_their_own_namespace_if_it_exists(operator, namespace)
     if namespace == TEST_POD_NAMESPACE:
         operator.model.store.add(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}})
     await operator.apply(await operator.plan())
-    assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 10
+    assert [f"/namespaces/{namespace}/" in line for line in created_pods(operator)] == [True] * 16
 
 
 @pytest.mark.slow

@@ -8,7 +8,6 @@ Before any step, the client checks two guards against other clients. The *lock* 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from itertools import dropwhile
 
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead
 from kubectl_upgrade.engine.loop.step import do_step
@@ -27,11 +26,10 @@ from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, Step
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.plan import PlannedStep, Stage
+from kubectl_upgrade.planfile.plan import PlannedStep
+from kubectl_upgrade.planfile.restart_steps import steps_of_restart
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.targets import NodeTarget, WholeCluster, Worker, machine
-from kubectl_upgrade.steps.traits import restarts_anything
 
 
 @dataclass(slots=True)
@@ -102,7 +100,7 @@ class Visit:
     ) -> None:
         """Run each step with `do`, which returns its duration. A stop request raises StoppedError between two."""
         run, stage_target = self.past.run, self.past.stage_target
-        name, restart = stage_target.target.name, _steps_of_restart(stage_target.stage)
+        name, restart = stage_target.target.name, steps_of_restart(stage_target.stage)
         with self.outside_steps.running(run):
             try:
                 for planned in steps:
@@ -133,14 +131,6 @@ class Visit:
             return HostFacts(run=NOTHING_RAN)
         # Only this apply has used the node, so it is enough to know that it still responds.
         return await _read_node(run, target, ("run",))
-
-
-def _steps_of_restart(stage: Stage) -> Sequence[PlannedStep]:
-    """The steps that Ctrl-C does not separate: from the first restart after any drain, up to the uncordon."""
-    kinds, steps = [type(planned.step) for planned in stage.steps], stage.steps
-    if DrainNode in kinds and UncordonNode in kinds:
-        steps = steps[kinds.index(DrainNode) : kinds.index(UncordonNode) + 1]
-    return tuple(dropwhile(lambda planned: not restarts_anything(planned.step), steps))
 
 
 async def _fence(run: Run, target: NodeTarget) -> bool:
