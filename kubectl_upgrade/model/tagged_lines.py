@@ -46,8 +46,6 @@ class Tag(Enum):
     """how long the kubelet was down during a reboot"""
     NEEDS_REBOOT = "needs-reboot "
     """the reason; a step records this from a fact"""
-    RENEWED = "renewed "
-    """CERTIFICATE NEW_EXPIRY_DATE OLD_EXPIRY_DATE"""
     REVISION = "etcd-revision "
     """the revision of the data that a repair has copied, or has found on a stopped member"""
 
@@ -73,12 +71,11 @@ class Tag(Enum):
         return [fields for fields in rows if len(fields) >= _FIELDS.get(self, 1)]
 
 
-_FIELDS = {Tag.DOCUMENT: 3, Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2, Tag.RENEWED: 3}
+_FIELDS = {Tag.DOCUMENT: 3, Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2}
 # What released versions printed instead, and its text. A run may be resumed after such an action has ended.
 _RELEASED = {
     Tag.WARNING: (re.compile(r"Kernel \S+ is installed but was not booted.*"), r"\g<0>"),
     Tag.TRIED: (re.compile(r"Tried (before, .*)"), r"\1"),
-    Tag.RENEWED: (re.compile(r"(\S+) (?:expires|ends) on (\S+); before: (\S+)"), r"\1 \2 \3"),
 }
 
 

@@ -6,6 +6,7 @@ from base64 import b64encode
 from collections.abc import Callable, Sequence
 from functools import cache
 
+from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, try_pod
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
@@ -181,8 +182,10 @@ def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
         stacked = "etcd" in node.static_pods
         authorities = [name for name in ("ca", "front-proxy-ca", "etcd/ca") if stacked or name != "etcd/ca"]
         lines += [f"authority {name} yes {identity.certificate(start, start + 10 * _YEAR)}" for name in authorities]
+        endpoint = (host_and_port(cluster.configuration.endpoint) or ())[:1]
+        hosts = {"apiserver": (node.name, "kubernetes", node.address, *endpoint, *node.certificate_names)}
         lines += [
-            f"certificate {name} {authority} {identity.certificate(made, made + _YEAR)}"
+            f"certificate {name} {authority} {identity.certificate(made, made + _YEAR, hosts=hosts.get(name, ()))}"
             for name, authority in _SIGNED.items()
             if authority in authorities
         ]

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from datetime import timedelta
 from hashlib import sha256
 
 from kubectl_upgrade.model.tagged_lines import Tag
@@ -98,10 +97,8 @@ async def renew_files(action: Action, patches: str, *files: str) -> None:
         node.static_pods[component].by_hand, node.static_pods[component].not_yet = [], []
     if "kubelet" in files:
         write_config(action.cluster, node)
-    if "certificates" in files:
-        start = action.cluster.epoch + timedelta(days=365)
-        now = start + timedelta(seconds=action.cluster.now)
-        action.log(Tag.RENEWED.line(f"apiserver {now.date()} {start.date()}"))
+    if "names" in files:
+        node.certificate_names = [*dict.fromkeys((*node.certificate_names, *action.cluster.configuration.cert_sans))]
 
 
 async def restore_control_plane(action: Action, backup: str, version: str, family: str, *pins: str) -> None:

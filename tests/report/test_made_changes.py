@@ -1,12 +1,18 @@
 """What a report says was changed, compared with the simulated nodes themselves."""
 
+import json
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
+import yaml
 
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.report.as_html import html_of
+from kubectl_upgrade.report.as_json import json_of, yaml_of
+from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import change_sections, impact_sections
 from kubectl_upgrade.simulation.faults import Fault
@@ -15,9 +21,10 @@ from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.world.journal import read_entries
 from tests.compatibility.samples import RELEASES
 from tests.support import golden
+from tests.support.html import Seen
 from tests.support.operator import Operator
 from tests.support.outages import report_data, stored_report
-from tests.support.renewal import AT, planned
+from tests.support.renewal import AT, RECONFIGURE, planned, with_new_settings
 
 QUICK = Options(availability_probe=False)
 NAME = "api.example.org"
@@ -58,6 +65,27 @@ async def test_a_stopped_upgrade_names_only_what_it_has_changed():
     assert [(node["complete"], len(node["renewed"])) for node in report_data(operator)["certificates"]] == [
         (True, 10)
     ] * 3
+
+
+async def test_renewed_certificates_and_added_names_are_in_every_format_although_the_client_dies():
+    model = sample(3, 1, AT)
+    model.configuration.cert_sans = [NAME]
+    operator = Operator(with_new_settings(model))
+    for node in model.control_planes:
+        node.certificates_made = -timedelta(days=100).total_seconds()
+    plan = await planned(operator, replace(RECONFIGURE, renew_certificates=True))
+    await operator.plan_and_crash(Fault(kind="client-kill", action="renew-files", node="cp2", phase="restart"), plan)
+    await operator.apply(plan)
+
+    report, old, new = stored_report(operator), *(str((model.epoch + timedelta(days)).date()) for days in (265, 365))
+    text = markdown_of(report)
+    golden.check(text.partition("## Applies")[0])
+    for beginning in (text.partition("## Outages")[0], " ".join(Seen(html_of(report)).texts).partition("Outages")[0]):
+        assert f"valid until {new} instead of {old}" in beginning
+        assert f"on cp1, cp2, cp3: {NAME}" in beginning
+    data = json.loads(json_of(report))
+    assert [(node["added"], node["expires"][:10]) for node in data["certificates"]] == [([NAME], new)] * 3
+    assert yaml.safe_load(yaml_of(report)) == data
 
 
 async def test_a_node_that_cannot_be_read_does_not_stop_the_run():
