@@ -67,9 +67,9 @@ def _replaced_first(facts: Facts) -> set[str]:
 def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """No workload depends on a single node that the plan drains.
 
-    A pod cannot move if no other node matches its node selector, its node affinity, its tolerations and the node
-    affinity of its volumes. The drain evicts it last, and it is down until its node is uncordoned. A
-    PodDisruptionBudget that allows one eviction then allows no second one, because the first pod's replacement cannot
+    A pod cannot move if no other node matches its node selector, its node affinity, its pod affinity, its
+    tolerations and the topology of its volumes. The drain evicts it last, and it is down until its node is uncordoned.
+    A PodDisruptionBudget that allows one eviction then allows no second one, because the first pod's replacement cannot
     be scheduled, and the drain times out (https://github.com/kubernetes/kubernetes/issues/83307).
     """
     if context.short_run_id or isinstance(facts.pods, Unknown) or isinstance(facts.budgets, Unknown):
@@ -96,6 +96,7 @@ def _way_out(facts: Facts, pods: Sequence[MovingPod]) -> str:
     volumes = {} if isinstance(facts.volumes, Unknown) else facts.volumes
     local_claims = {claim for claim, volume in volumes.items() if volume.affinity or volume.host_path}
     unbound = [pod for pod in pods if local_claims.isdisjoint(pod.claims) and not pod.has_host_path_state]
+    unbound = [pod for pod in unbound if not pod.placement.pod_affinity]
     for node in facts.control_planes:
         is_only_taint = [taint.key for taint in node.taints] == [_CONTROL_PLANE_TAINT]
         elsewhere = (pod for pod in unbound if pod.node != node.name)

@@ -19,6 +19,7 @@ from kubectl_upgrade.facts.machines.settings import with_settings
 from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes_apart
 from kubectl_upgrade.facts.placement import read_volumes
+from kubectl_upgrade.facts.pod_affinity import PartnerReader
 from kubectl_upgrade.facts.pods import (
     by_namespace,
     read_advertised_endpoint,
@@ -277,6 +278,9 @@ async def _drains(
         return _NOTHING_DRAINED, _NOTHING_DRAINED, Controllers(), {}
     matchers = await read_pdbs(api)
     pods = await read_moving_pods(api, by_namespace(matchers))
+    if not isinstance(pods, Unknown):
+        partners = PartnerReader(api)
+        pods = tuple([await partners.with_partners(pod) for pod in pods])
     controllers = await read_controllers(api, () if isinstance(pods, Unknown) else {pod.kind for pod in pods})
     pdbs = matchers if isinstance(matchers, Unknown) else tuple(matcher.budget for matcher in matchers)
     has_claims = not isinstance(pods, Unknown) and any(pod.claims for pod in pods)

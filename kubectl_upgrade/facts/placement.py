@@ -10,6 +10,7 @@ from kubectl_upgrade.model.placement import (
     NodeSelector,
     PersistentVolume,
     Placement,
+    PodAffinityTerm,
     Requirement,
     Toleration,
     Volumes,
@@ -20,6 +21,12 @@ from kubectl_upgrade.world import Cluster, Json
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 # pods with the same requirements share one object
 _placement = lru_cache(10_000)(Placement)
+_SELECTOR_SYNTAX = {
+    "In": "{key} in ({values})",
+    "NotIn": "{key} notin ({values})",
+    "Exists": "{key}",
+    "DoesNotExist": "!{key}",
+}
 # the labels of a PersistentVolume that the scheduler's plugin VolumeZone reads → the label that has replaced each
 _ZONE_LABELS = {
     f"{prefix}.kubernetes.io/{scope}": f"topology.kubernetes.io/{scope}"
@@ -40,7 +47,19 @@ def placement_of(pod: Json) -> Placement:
     if node_name_manager(pod) == "kube-controller-manager":
         selectors.append(((Requirement(NAME_FIELD, "In", (spec["nodeName"],)),),))
         tolerations.append(Toleration(effect="NoSchedule"))  # its replacement bypasses the scheduler
-    return _placement(tuple(selectors), tuple(tolerations))
+    terms = ((spec.get("affinity") or {}).get("podAffinity") or {}).get(_REQUIRED) or ()
+    pod_affinity = tuple(_pod_affinity_term(term, pod["metadata"]["namespace"]) for term in terms)
+    return _placement(tuple(selectors), tuple(tolerations), pod_affinity)
+
+
+def _pod_affinity_term(raw: Json, own_namespace: str) -> PodAffinityTerm:
+    """A namespaceSelector counts as all namespaces, so that it never rules a node out by mistake."""
+    chosen = raw.get("labelSelector") or {}
+    labels = [f"{key}={value}" for key, value in (chosen.get("matchLabels") or {}).items()]
+    for key, operator, values in _term(chosen):
+        labels.append(_SELECTOR_SYNTAX[operator].format(key=key, values=",".join(values)))
+    namespaces = () if raw.get("namespaceSelector") is not None else raw.get("namespaces") or (own_namespace,)
+    return PodAffinityTerm(raw["topologyKey"], ",".join(labels), tuple(namespaces))
 
 
 def node_name_manager(pod: Json) -> str:

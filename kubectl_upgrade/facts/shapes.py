@@ -81,6 +81,7 @@ class _Toleration(_Taint, total=False):
 
 class _Affinity(TypedDict, total=False):
     nodeAffinity: dict[str, Any] | None
+    podAffinity: dict[str, Any] | None
 
 
 class _Probe(TypedDict, total=False):

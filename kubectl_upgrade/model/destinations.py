@@ -6,7 +6,7 @@ from itertools import islice
 
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Requirement, Volumes
+from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, PodAffinityTerm, Requirement, Volumes
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 
 # a pod that has two nodes to go to survives the drain of either
@@ -17,27 +17,45 @@ class Destinations:
     """The Linux nodes that take new pods. A volume that could not be read rules no node out."""
 
     def __init__(self, nodes: Iterable[NodeObject], volumes: Maybe[Volumes]) -> None:
-        self._nodes = [node for node in nodes if _takes_pods(node)]
+        self._by_name = {node.name: node for node in nodes}
+        self._nodes = [node for node in self._by_name.values() if _takes_pods(node)]
         self._volumes: Volumes = {} if isinstance(volumes, Unknown) else volumes
         self._allowed: dict[tuple[Placement, int | None], frozenset[str]] = {}
+        self._domains: dict[PodAffinityTerm, set[str | None]] = {}
         self._by_label: dict[str, dict[str | None, list[NodeObject]]] = {}
 
     def of(self, pod: MovingPod) -> frozenset[str]:
         """Up to two nodes on which the pod's replacement may run. Its present node may be one of them."""
-        return self._allowed_nodes(pod, _ENOUGH)
+        return self._allowed_nodes(pod.placement, pod.claims, _ENOUGH)
 
     def all_of(self, pod: MovingPod) -> frozenset[str]:
         """Like `of`, without its limit."""
-        return self._allowed_nodes(pod, None)
+        return self._allowed_nodes(pod.placement, pod.claims, None)
 
-    def _allowed_nodes(self, pod: MovingPod, limit: int | None) -> frozenset[str]:
-        volumes = (self._volumes[claim] for claim in pod.claims if claim in self._volumes)
+    def _allowed_nodes(self, placement: Placement, claims: Sequence[str], limit: int | None) -> frozenset[str]:
+        volumes = (self._volumes[claim] for claim in claims if claim in self._volumes)
         of_volumes = (selector for volume in volumes for selector in (volume.affinity, *volume.zones) if selector)
-        placement = pod.placement._replace(selectors=(*pod.placement.selectors, *of_volumes))
+        placement = placement._replace(selectors=(*placement.selectors, *of_volumes))
         if (placement, limit) not in self._allowed:
-            allowed = (node.name for node in self._candidates(placement) if _allows(placement, node))
+            near = [(term.topology_key, self._domains_of(term)) for term in placement.pod_affinity if term.partners]
+            allowed = (
+                node.name
+                for node in self._candidates(placement)
+                if _allows(placement, node) and all(node.labels.get(key) in domains for key, domains in near)
+            )
             self._allowed[placement, limit] = frozenset(islice(allowed, limit))
         return self._allowed[placement, limit]
+
+    def _domains_of(self, term: PodAffinityTerm) -> set[str | None]:
+        """The values of the topology key on the nodes where the partners are, or to which they can move."""
+        if term not in self._domains:
+            names = {partner.node for partner in term.partners}
+            for placement, claims in {(partner.placement, partner.claims) for partner in term.partners}:
+                if placement is not None:
+                    names |= self._allowed_nodes(placement, claims, None)
+            nodes = (self._by_name[name] for name in names & self._by_name.keys())
+            self._domains[term] = {node.labels.get(term.topology_key) for node in nodes} - {None}
+        return self._domains[term]
 
     def cannot_move(self, pod: MovingPod) -> bool:
         """Whether the pod's replacement has to wait until its node is uncordoned."""

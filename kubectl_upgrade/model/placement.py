@@ -1,4 +1,4 @@
-"""What a pod requires of its node: a node selector, node affinity, tolerations, and the topology of its volumes."""
+"""What a pod requires of its node: a node selector, affinities, tolerations, and the topology of its volumes."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -87,12 +87,34 @@ type Volumes = Mapping[str, PersistentVolume]
 """By their claims. A retained volume is under its own name, because a new claim may have the name of its old one."""
 
 
+class Partner(NamedTuple):
+    """A pod that a PodAffinityTerm selects."""
+
+    node: str
+    placement: Placement | None
+    """None if a drain leaves it on its node"""
+    claims: tuple[str, ...]
+
+
+class PodAffinityTerm(NamedTuple):
+    """A term of a required pod affinity: a node needs the same value of `topology_key` as the node of a partner."""
+
+    topology_key: str
+    labels: str
+    """a label selector for a list request"""
+    namespaces: tuple[str, ...]
+    """empty for all"""
+    partners: frozenset[Partner] = frozenset()
+    """without any, the term rules no node out"""
+
+
 class Placement(NamedTuple):
     """The part of a pod's spec that rules nodes out. Only the scheduler knows whether the pod fits on the others."""
 
     selectors: tuple[NodeSelector, ...] = ()
     """a node has to match all of them"""
     tolerations: tuple[Toleration, ...] = ()
+    pod_affinity: tuple[PodAffinityTerm, ...] = ()
 
     def selects(self, node_name: str, labels: Mapping[str, str]) -> bool:
         return all(_matches(selector, node_name, labels) for selector in self.selectors)

@@ -8,6 +8,7 @@ from math import inf
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.placement import list_volumes, read_volumes
+from kubectl_upgrade.facts.pod_affinity import PartnerReader
 from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.nodes import MovingPod, NodeObject
@@ -34,7 +35,9 @@ class ImmovablePods:
     _one_at_a_time: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def cannot_move(self, pod: MovingPod) -> bool:
-        await self._refresh(pod.claims)
+        pod = await PartnerReader(self.cluster).with_partners(pod)
+        partners = (partner for term in pod.placement.pod_affinity for partner in term.partners)
+        await self._refresh((*pod.claims, *(claim for partner in partners for claim in partner.claims)))
         return self._destinations.cannot_move(pod)
 
     def lacks_volumes_of(self, pod: MovingPod) -> bool:

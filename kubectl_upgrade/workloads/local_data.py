@@ -91,7 +91,11 @@ class LocalData:
         if not pod.managed or pod.finishes:
             return False
         is_unpinned = isinstance(volume, LocalVolume) or volume.is_unpinned_host_path
-        return is_unpinned and bool(self._destinations.of(pod) - {pod.node})
+        if not is_unpinned:
+            return False
+        # A pod affinity protects no data, because the pods that it selects can also be started on another node.
+        alone = replace(pod, placement=pod.placement._replace(pod_affinity=()))
+        return bool(self._destinations.of(alone) - {pod.node})
 
     @cached_property
     def _destinations(self) -> Destinations:

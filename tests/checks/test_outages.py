@@ -11,9 +11,10 @@ from kubectl_upgrade.simulation.api_paths import VOLUMES
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import harm
 from tests.support.add_ons import add_pdb
-from tests.support.data_apps import NETWORK_DISK, DataApp, claim, host_path
+from tests.support.data_apps import HOSTNAME, NETWORK_DISK, DataApp, claim, host_path
 from tests.support.drains import options, small
-from tests.support.workloads import add_job, add_stateful_set, findings_in, local_volume, pinned, remove_taints
+from tests.support.health_gate import pods_of
+from tests.support.workloads import add_job, add_stateful_set, findings_in, local_volume, near, pinned, remove_taints
 
 
 def node(name, labels=None, *, ready="True", annotations=None, **spec):
@@ -144,6 +145,29 @@ async def test_a_local_volume_keeps_its_pod_on_the_node():
     assert warning.node == "w2"
     assert warning.message.endswith(": shop/db")
     assert "add a node" not in warning.fix
+
+
+@pytest.mark.parametrize(
+    ("partner", "key", "is_down"),
+    [("db", HOSTNAME, True), ("db", "kubernetes.io/os", False), ("cache", HOSTNAME, False), ("api", HOSTNAME, False)],
+    ids=["a pod that cannot move", "a wider topology", "a pod that can move", "itself"],
+)
+async def test_a_pod_affinity_ties_a_pod_to_the_nodes_of_its_partner(partner, key, is_down):
+    operator = small(workers=2)
+    add_stateful_set(operator.model, "db", "w2", pod=local_volume(operator.model, "data", "w2"))
+    harm.deploy(operator.model, "cache", "w2")
+    harm.deploy(operator.model, "api", "w2")
+    pods_of(operator.model, "api")[0]["spec"] |= near(partner, key)
+    (warning,) = await warnings(operator)
+    assert ("shop/api" in warning.message) == is_down
+
+
+async def test_a_pod_affinity_does_not_protect_a_host_path():
+    operator = small(workers=2)
+    add_stateful_set(operator.model, "db", "w1", pod=pinned("w1"))
+    (pod,) = DataApp(operator.model, "Deployment", "files", ["w1"], {"/data": host_path("/srv/files")}).pods
+    pod["spec"] |= near("db")
+    assert findings_in(await operator.plan(), "local-data")
 
 
 async def test_a_volume_that_is_released_or_unreadable_rules_no_node_out():

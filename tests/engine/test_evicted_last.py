@@ -14,7 +14,16 @@ from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import pods_of
 from tests.support.scripted_copy import effects_on, forecast_of, with_copy
 from tests.support.stages import stage_named
-from tests.support.workloads import add_pod, add_stateful_set, local_volume, pinned, ready, remove_taints, was_evicted
+from tests.support.workloads import (
+    add_pod,
+    add_stateful_set,
+    local_volume,
+    near,
+    pinned,
+    ready,
+    remove_taints,
+    was_evicted,
+)
 
 # the simulated node's own upgrade, and the start of the replacement
 BRIEF = 20
@@ -133,6 +142,16 @@ async def test_a_pod_that_its_own_pdb_keeps_is_not_reported_as_down():
     with pytest.raises(StepError, match="PDB shop/db"):
         await seconds_down(operator, drain_seconds=60)
     assert "is down" not in notes(operator)
+
+
+async def test_a_pod_that_must_run_beside_a_pinned_one_is_evicted_last_too():
+    operator = with_database()
+    add_blocked_neighbor(operator.model)
+    (client,) = App(operator.model, "client", "w1", space="shop").pods
+    client["spec"] |= near("db")
+    with pytest.raises(StepError, match="PDB shop/api"):
+        await seconds_down(operator, drain_seconds=60)
+    assert not was_evicted(client)
 
 
 async def test_pinned_pods_leave_together():

@@ -30,6 +30,13 @@ def local_volume(model, name, node):
     return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
 
 
+def near(app, key="kubernetes.io/hostname"):
+    """The fields of a pod's spec that require a pod of this app in the same topology domain."""
+    selector = {"matchExpressions": [{"key": "k8s-app", "operator": "In", "values": [app]}]}
+    terms = [{"labelSelector": selector, "topologyKey": key}]
+    return {"affinity": {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}}
+
+
 def remove_taints(model, node):
     model.node_object(model.nodes[node])["spec"]["taints"] = []
 
