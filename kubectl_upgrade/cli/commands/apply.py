@@ -123,9 +123,9 @@ def apply(
 ) -> None:
     """Check the cluster again, then run exactly the steps of the plan. After a stop, run it again to continue.
 
-    Ctrl-C stops after the running step and interrupts only a trial or forecast. Use --take-over to continue a run that
-    was started on another machine, or whose state directory is lost. The previous client can then no longer change
-    anything.
+    Ctrl-C stops after the running step, or after the uncordon of a node whose restart has begun. It interrupts only a
+    trial or forecast. Use --take-over to continue a run that was started on another machine, or whose state directory
+    is lost. The previous client can then no longer change anything.
 
     For a directory, each plan runs on the context that its file is named after.
     """

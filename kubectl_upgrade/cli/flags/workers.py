@@ -120,7 +120,7 @@ class WorkerFlags:
             "--drain-timeout",
             parser=whole_seconds,
             metavar="TIME",
-            help="Fixed time limit for the drain of one node, such as 900 or 15m. By default, it is 15m without "
+            help="Time limit for the whole drain of one node, such as 900 or 15m. By default, it is 15m without "
             "progress, which grace periods and probes can extend up to 2h.",
             rich_help_panel=topics.DRAINS,
         ),

@@ -16,7 +16,7 @@ _COMMANDS = {
     ("upgrade", "update", "run", "start"): "write a plan with `kubectl upgrade-cp plan -o p.yaml`, review it, and run "
     "it with `kubectl upgrade-cp apply p.yaml`",
     ("logs", "log"): "to print the output of the step that failed, run: kubectl upgrade-cp runs output",
-    ("cancel", "stop", "unlock", "force-unlock"): "Ctrl-C stops `apply` after the running step; to end a stopped run "
+    ("cancel", "stop", "unlock", "force-unlock"): "Ctrl-C stops `apply` at the next safe point; to end a stopped run "
     "and release its lock, run: kubectl upgrade-cp abort",
     ("undo", "revert", "downgrade"): "to plan a rollback, run: kubectl upgrade-cp rollback -o rollback.yaml",
     ("history", "list"): "to list the runs, run: kubectl upgrade-cp runs",

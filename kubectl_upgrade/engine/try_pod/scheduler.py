@@ -28,6 +28,7 @@ from kubectl_upgrade.model.try_pod import PodTest
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.traits import is_a
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
 # after a restart, the scheduler has to win its election, fill its caches, and work through its queue
@@ -52,7 +53,8 @@ async def require_scheduler(drain: StepCall[Step]) -> None:
     """Raise StepError if the scheduler ignores a test pod, although it has placed one in this run."""
     run, tests = drain.run, drain.run.state(_Tests)
     is_waived = any(waiver.check == TakePodBaseline.NAME for waiver in run.plan.waivers)
-    if is_waived or not (run.plan.steps_of(TakePodBaseline) or run.plan.steps_of(RebootStep)):
+    has_test_pods = any(stage.has(is_a(TakePodBaseline, RebootStep)) for hop in run.plan.hops for stage in hop.stages)
+    if is_waived or not has_test_pods:
         return
     if any(drain.past.attempt(later) for later in drain.past.actions_after(drain.planned)):
         return  # an earlier apply has begun to change the node, and finishing it may be what repairs the scheduler
