@@ -175,6 +175,12 @@ def _api(plan: Plan) -> str:
 
 
 def _applications(plan: Plan) -> str:
+    waived = plan.covered_losses.get("pod-readmission")
+    failing = f"a restarted kubelet fails pods of {some_of(sorted(waived), 10)}; others: " if waived else ""
+    return failing + _drained_applications(plan)
+
+
+def _drained_applications(plan: Plan) -> str:
     if not (plan.steps_of(DrainNode) or plan.managed):
         if plan.waives_all_drains:
             return "unknown: no node is drained, but a kubelet of another minor version may restart their pods"

@@ -113,7 +113,7 @@ def _require_all_workers(run: Run, hop: Hop, absent: frozenset[str], limits: Lim
 
 
 def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
-    """Raise StepError if workers of the hop could not be drained, unless they have left the cluster since."""
+    """Raise StepError if workers of the hop were skipped, unless they have left the cluster since."""
     gone = {node.name for pool in run.plan.pools for node in pool.nodes if node.uid in absent}
     skipped = map(TargetId.parse, run.history.skipped)
     in_hop = (target_id for target_id in skipped if target_id.hop == str(hop.to))
@@ -124,7 +124,7 @@ def _require_none_skipped(run: Run, hop: Hop, absent: frozenset[str]) -> None:
         work = "maintained" if hop.is_maintenance else f"upgraded to {hop.to}"
         raise StepError(
             f"{workers} skipped and not {work}:\n{reasons}",
-            fix="make sure that the pods listed above can be evicted, then run apply again to retry these nodes",
+            fix="fix the causes listed above, then run apply again to retry these nodes",
         )
 
 

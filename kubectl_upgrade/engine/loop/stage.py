@@ -215,5 +215,5 @@ def _raise_errors(run: Run, stage: Stage, pending: Sequence[StageTarget], errors
     if stage.after is not None and all(str(stage_target) in history.skipped for stage_target in pending):
         raise StepError(
             f"every node of {stage.stage} was skipped, so there is nothing to check before others are upgraded",
-            fix="make sure that the pods listed above can be evicted, then run apply again",
+            fix="fix the causes listed above, then run apply again",
         )

@@ -30,38 +30,36 @@ from kubectl_upgrade.model.try_pod import PodTest
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PARALLEL
 from kubectl_upgrade.planfile.targets import StageTarget
-from kubectl_upgrade.steps.targets import Worker, machine
+from kubectl_upgrade.steps.targets import WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
 # a control plane gets only one pod, and the client does not know how slow the machine is
 _START_SECONDS = 180
 
 
-async def check_earlier_baselines(run: Run, workers: Sequence[StageTarget]) -> None:
+async def check_earlier_baselines(run: Run, nodes: Sequence[StageTarget]) -> None:
     """Read the baselines of earlier applies, and repeat those that failed: the cause may have been repaired since."""
     starts, history = run.state(PodStarts).by_node, run.history
-    begun = (
-        worker for worker in workers if str(worker) in history.targets_begun or str(worker) in history.targets_done
-    )
-    earlier = [worker for worker in begun if worker.target.name not in starts and str(worker) not in history.left]
+    begun = (node for node in nodes if str(node) in history.targets_begun or str(node) in history.targets_done)
+    earlier = [node for node in begun if node.target.name not in starts and str(node) not in history.left]
     if not earlier:
         return
-    run.note(f"reading the test pod's baseline on {several(len(earlier), 'worker')}")
-    machines = [machine(worker.target) for worker in earlier if isinstance(worker.target, Worker)]
+    run.note(f"reading the test pod's baseline on {several(len(earlier), 'node')}")
+    machines = [machine(node.target) for node in earlier if not isinstance(node.target, WholeCluster)]
     for name, host in (await probe_hosts(run.world.nodes, machines, ("pod-test",))).items():
         if not isinstance(host, HostFacts) or not isinstance(host.pod_test, PodTest):
             starts[name] = PodStart("untested")
         elif host.pod_test.baseline is not None and not host.pod_test.baseline.network_error:
             starts[name] = PodStart("started")
-    failed = [worker for worker in earlier if worker.target.name not in starts]
+    failed = [node for node in earlier if node.target.name not in starts]
     await run_limited(partial(take_baseline, run), failed, earlier[0].stage.at_once or PARALLEL)
 
 
-async def take_baseline(run: Run, worker: StageTarget) -> None:
-    """Run take-pod-baseline on a worker, even if that step is done. If it cannot run, the result stays as it was."""
+async def take_baseline(run: Run, node: StageTarget) -> None:
+    """Run take-pod-baseline on a node, even if that step is done. If it cannot run, the result stays as it was."""
     run.raise_if_stopped()
-    planned = next(step for step in worker.stage.steps if isinstance(step.step, TakePodBaseline))
-    call = StepCall[TakePodBaseline](PastActions(run, worker), planned)
+    planned = next(step for step in node.stage.steps if isinstance(step.step, TakePodBaseline))
+    call = StepCall[TakePodBaseline](PastActions(run, node), planned)
 
     async def work() -> StepResult:
         await fence_node(run, call.node)
@@ -71,9 +69,9 @@ async def take_baseline(run: Run, worker: StageTarget) -> None:
         await run_pod_baseline(call)
         return StepResult(call.recorded)
 
-    if str(worker) not in run.history.targets_begun:
+    if str(node) not in run.history.targets_begun:
         # so that the end of the run removes the fence
-        await run.history.record(journal_event.TargetBegins(str(worker)))
+        await run.history.record(journal_event.TargetBegins(str(node)))
     journal = StepJournal(run.world, run.history, run.watch, partial(FailureCauses.of, run))
     try:
         await journal.run(call.id, call.step.TITLE, work, None)

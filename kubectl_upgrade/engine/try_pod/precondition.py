@@ -87,18 +87,19 @@ async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
         return  # a partial upgrade would be worse than continuing
     starts = run.state(PodStarts).by_node
     targets = {target.name: StageTarget(hop, stage, target) for target in targets_of(run.plan, hop, stage)}
-    workers = {name: target for name, target in targets.items() if isinstance(target.target, Worker)}
-    await check_earlier_baselines(run, list(workers.values()))
-    # The pods of an only worker move to a control plane node, which has no baseline.
-    if len(workers) > 1 and all(name in starts and starts[name].has_network for name in workers):
+    on_all = stage.steps_of(TakePodBaseline)[0].control_planes
+    tested = {name: target for name, target in targets.items() if on_all or isinstance(target.target, Worker)}
+    await check_earlier_baselines(run, list(tested.values()))
+    # The pods of an only worker move to a control plane node, which may have no baseline.
+    if len(tested) > 1 and all(name in starts and starts[name].has_network for name in tested):
         return
     nodes = await run.api(run.node_list.fresh)
     receivers = _Receivers(run, nodes, _receivers(nodes), starts)
     await receivers.read_network()
     excuse, at_once = _why_not_required(run.plan, stage), stage.at_once or PARALLEL
-    if not excuse and (receivers.broken() or _failed(starts) or not workers):
+    if not excuse and (receivers.broken() or _failed(starts) or not tested):
         await _test_the_rest(receivers, targets, at_once)
-        await _test_again(receivers, workers, at_once)
+        await _test_again(receivers, tested, at_once)
     if run.plan.steps_of(DrainNode) and (obstacle := receivers.obstacle()):
         what = f"{obstacle}:\n{await receivers.errors(receivers.broken())}"
         if not excuse:
@@ -161,12 +162,12 @@ async def _test_the_rest(receivers: _Receivers, targets: Mapping[str, StageTarge
     await run_limited(test, [name for name in receivers.names if name in targets and name not in starts], at_once)
 
 
-async def _test_again(receivers: _Receivers, workers: Mapping[str, StageTarget], at_once: int) -> None:
-    """Before the run stops, give a few workers a second pod, and the network pods some time."""
+async def _test_again(receivers: _Receivers, tested: Mapping[str, StageTarget], at_once: int) -> None:
+    """Before the run stops, give a few nodes a second pod, and the network pods some time."""
     run = receivers.run
     if not receivers.obstacle():
         return
-    second = [workers[name] for name in receivers.broken() if name in workers]
+    second = [tested[name] for name in receivers.broken() if name in tested]
     await run_limited(partial(take_baseline, run), second[:_FEW])
     before = receivers.disconnected()
     if not (before and receivers.obstacle()):
@@ -181,7 +182,7 @@ async def _test_again(receivers: _Receivers, workers: Mapping[str, StageTarget],
     with suppress(StepError):
         await until(run.world.clock, "network pods", _NETWORK_SECONDS, unready, every_seconds=_NETWORK_EVERY_SECONDS)
     left = receivers.disconnected()
-    if recovered := [workers[name] for name in before if name in workers and name not in left]:
+    if recovered := [tested[name] for name in before if name in tested and name not in left]:
         await run_limited(partial(take_baseline, run), recovered, at_once)
         await receivers.read_network()  # a crash-looping pod is Ready for a moment
 
