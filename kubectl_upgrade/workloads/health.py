@@ -124,6 +124,7 @@ class Tally(NamedTuple):
     unready: Sequence[Replica]
     uids: frozenset[str]
     revisions: frozenset[str]
+    ready_revisions: frozenset[str]
     newest: float
     """when the newest one was created"""
 
@@ -180,6 +181,7 @@ class Health:
                 unready=[pod for pod in live if not pod.ready],
                 uids=frozenset(pod.uid for pod in live),
                 revisions=_revisions(live),
+                ready_revisions=_revisions(pod for pod in live if pod.ready),
                 newest=max((pod.created for pod in live), default=0),
             )
         return self.tallies[workload]
@@ -205,7 +207,7 @@ class Health:
         their newest template, and a drain would then spread one that is broken.
         """
         if workload.kind == DEPLOYMENT:
-            return _revisions(pod for pod in self.live(workload) if pod.ready)
+            return self.tally(workload).ready_revisions
         owner = self.owners.get(workload)
         return self.tally(workload).revisions | ({owner.update_revision} if owner and owner.update_revision else set())
 

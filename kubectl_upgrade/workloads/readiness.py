@@ -132,10 +132,13 @@ class Readiness:
                 continue
             if earlier := timeline.pods.pop(_EARLIER, None):
                 timeline.end(earlier, self._served_until(timeline, earlier, pods))
-            for uid in timeline.pods.keys() - {pod.uid for pod in pods}:
+            gone = timeline.pods.keys() - {pod.uid for pod in pods}
+            is_replaced = gone and live and not timeline.may_be_rollout(live)
+            replaced = max(map(self._created, live)) if is_replaced else -inf
+            for uid in gone:
                 if timeline.pods[uid].seen <= requested_at:
                     vanished = timeline.pods.pop(uid)
-                    timeline.end(vanished, self._gone_at(timeline, vanished, live))
+                    timeline.end(vanished, self._gone_at(vanished, replaced))
             timeline.revisions = health.tally(workload).revisions or timeline.revisions
             owner = health.owners.get(workload)
             if live or (owner and owner.replicas):
@@ -214,12 +217,10 @@ class Readiness:
             pod.ready_since = timeline.back_at(max(changed, pod.seen), self._created(replica))
             timeline.has_changed = True
 
-    def _gone_at(self, timeline: _Timeline, pod: _Pod, live: Sequence[Replica]) -> float:
-        """When a pod that has vanished was gone at the latest."""
-        if live and not timeline.may_be_rollout(live):
-            replaced = max(map(self._created, live))
-            if replaced + _PRECISION_SECONDS > pod.seen:
-                return min(max(replaced, pod.seen), self._now())
+    def _gone_at(self, pod: _Pod, replaced: float) -> float:
+        """When a pod that has vanished was gone at the latest. `replaced`: when the newest replacement was created."""
+        if replaced + _PRECISION_SECONDS > pod.seen:
+            return min(max(replaced, pod.seen), self._now())
         return self._now()
 
     def _served_until(self, timeline: _Timeline, earlier: _Pod, pods: Sequence[Replica]) -> float:

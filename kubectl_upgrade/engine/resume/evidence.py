@@ -20,7 +20,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
+from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
@@ -130,9 +130,10 @@ class Traces:
     @cached_property
     def _stages_by_node(self) -> Mapping[str, list[StageTarget]]:
         by_node = defaultdict(list)
-        for stage_target in stage_targets(self.plan):
-            if not stage_target.stage.is_non_disruptive:
-                by_node[stage_target.target.name].append(stage_target)
+        for hop, stage, targets in stages_of(self.plan):
+            if not stage.is_non_disruptive:
+                for target in targets:
+                    by_node[target.name].append(StageTarget(hop, stage, target))
         return by_node
 
 
