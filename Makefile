@@ -159,10 +159,13 @@ fuzz: dev  ## Fuzz the plan parser with a million inputs and 10,000 malicious ed
 	$(BIN)/python -m tests.hostile $(ARGS)
 
 ##@ Benchmarks
-.PHONY: bench bench-outages bench-plan bench-prepare bench-trial bench-upgrade bench-upload bench-wave
+.PHONY: bench bench-commands bench-outages bench-plan bench-prepare bench-trial bench-upgrade bench-upload bench-wave
 
 bench: dev  ## Run the benchmarks that need no lab cluster (root and Go for three of the six; see docs/reference/benchmarks.md)
 	$(BIN)/python -m bench
+
+bench-commands: dev  ## Measure the commands that need no cluster, for 5, 500 and 5,000 workers (half an hour)
+	$(BIN)/python -m bench.commands $(ARGS)
 
 bench-outages: dev  ## Measure how long applications are down, by hand and with this tool (root, Debian 12, Go; half an hour)
 	$(BIN)/python -m bench.outages $(ARGS)

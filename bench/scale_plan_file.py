@@ -1,15 +1,12 @@
-"""Time writing, reading, validating and showing the plan file of 5,000 workers."""
+"""Time writing, reading and validating the plan file of 5,000 workers."""
 
-import sys
 import time
 from dataclasses import replace
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import yaml
 from jsonschema import Draft202012Validator
 
-from bench.figures import MIB, median_seconds, print_figure, run_measured
+from bench.figures import MIB, median_seconds, print_figure
 from kubectl_upgrade.model.inventory import PoolNode
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
@@ -52,13 +49,6 @@ def main() -> None:
     print_figure("plan-validate-5000-workers", validate_seconds, "s", "<= 2")
     print_figure("plan-write-5000-workers", write_seconds, "s", "<= 1")
     print_figure("plan-size-5000-workers", len(text) / MIB, "MiB", "<= 2")
-    with TemporaryDirectory() as folder:
-        file = Path(folder) / "big.yaml"
-        file.write_bytes(text)
-        program = [sys.executable, "-c", "from kubectl_upgrade.cli.main import main; main()"]
-        shown = run_measured([*program, "show", str(file)])
-        print_figure("show-5000-workers", shown.seconds, "s", "<= 2")
-        print_figure("show-5000-workers-memory", shown.mib, "MiB", "")
 
 
 if __name__ == "__main__":
