@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -17,6 +18,7 @@ from tests.support.apps import App, break_by_release, fail, set_waiting, timesta
 from tests.support.campaigns import KILLED, scheduler
 from tests.support.drains import small
 from tests.support.health_gate import repair
+from tests.support.operator import when_noted, when_step_ends
 from tests.support.snapshots import snapshot_of
 from tests.support.workloads import add_pod
 
@@ -86,6 +88,18 @@ async def test_what_may_not_be_listed_is_neither_down_nor_recovered():
     assert await down_after(model, lambda: model.denied.add("list pods")) == []
     model.denied.update(("list deployments", "list replicasets"))
     assert not_recovered([("Deployment", "shop/cart")], await snapshot_of(model))
+
+
+@pytest.mark.slow
+async def test_a_workload_that_recovers_just_after_the_first_snapshot_is_no_outage():
+    operator = small(workers=1)
+    app = App(operator.model, "cart", "w1", space="shop")
+    recover = partial(repair, operator.model, "cart")
+    when_step_ends(operator, "w1", "unmark-node", lambda: break_by_release(app))
+    when_noted(operator, "before the last comparison", lambda: operator.model.later(20, recover))
+    history = await operator.apply(await operator.plan("v1.34.5"))
+    assert app.is_rolling_out
+    assert not history.left_down
 
 
 async def _paused_with_broken_apps(count):

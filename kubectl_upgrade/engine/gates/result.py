@@ -18,6 +18,8 @@ from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 
 _PAUSE_SECONDS = 5
+# a readiness probe that fails for a moment must not fail the run. By default, it is repeated every 10 s
+_OUTAGE_SECONDS = 35
 
 
 async def snapshot_before(run: Run) -> str:
@@ -33,14 +35,17 @@ async def record_comparison(
     `silent`: the Nodes whose kubelets do not report, so that the API may show a stale state of them and their pods.
     """
     before, clock = snapshot_store.decode_snapshot(baseline.before), run.world.clock
+    outage_deadline = clock.monotonic() + _OUTAGE_SECONDS
     while True:
         after = await run.api(lambda: read_snapshot(run.health, before))
         result = compare(before, after)
         states = (after.states.get((problem.kind, problem.name)) for problem in (*result.worse, *result.starting))
         starting = any(state and state.starting for state in states)
-        if not starting or run.stop.reason or clock.monotonic() + _PAUSE_SECONDS > deadline:
+        down = left_down(before, after, baseline)
+        until = max(deadline if starting else 0, outage_deadline if down else 0)
+        if run.stop.reason or clock.monotonic() + _PAUSE_SECONDS > until:
             break
-        run.notify_once("waiting for new pods to become Ready before the last comparison")
+        run.notify_once("waiting for pods to become Ready before the last comparison")
         await clock.sleep(_PAUSE_SECONDS)
     await record_changed_images(run)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
@@ -49,7 +54,7 @@ async def record_comparison(
     result = replace(
         result, worse=(*result.worse, *_not_replaced(run, baseline, result), *accepted), unread=(*result.unread, *stale)
     )
-    result = replace(result, left_down=left_down(before, after, baseline))
+    result = replace(result, left_down=down)
     stored = [excuse.as_stored() for excuse in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())
