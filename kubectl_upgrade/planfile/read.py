@@ -32,10 +32,15 @@ def load_checked(data: bytes, name: str) -> Plan:
     return checked_plan(document_of(data, name), name)
 
 
-def checked_plan(document: Document, name: str) -> Plan:
-    """Convert a document to a plan and check that it is safe. PlanError lists all problems."""
+def checked_plan(document: Document, name: str, *, for_review: bool = False) -> Plan:
+    """Convert a document to a plan and check that it is safe. PlanError lists all problems.
+
+    `for_review`: accept a plan that has no hops because a check has blocked it. Never apply the result.
+    """
     plan = unchecked_plan(document, name)
-    refuse([_as_spelled(problem, document) for problem in check(plan)], document, name)
+    may_lack_hops = for_review and not plan.hops and any(entry.result == "blocker" for entry in plan.preflight)
+    problems = (problem for problem in check(plan) if not (may_lack_hops and problem.where == ("hops",)))
+    refuse([_as_spelled(problem, document) for problem in problems], document, name)
     return plan
 
 

@@ -27,12 +27,12 @@ def is_repair(document: Document) -> bool:
     return isinstance(document.data, dict) and document.data.get("kind") == REPAIR_KIND
 
 
-def load_any(data: bytes, name: str, *, checked: bool = True) -> Plan | RepairPlan:
-    """Read a plan of either kind. Without `checked`, the result may be shown, but never applied."""
+def load_any(data: bytes, name: str, *, checked: bool = True, for_review: bool = False) -> Plan | RepairPlan:
+    """Read a plan of either kind. Without `checked`, or `for_review`, the result may be shown, but never applied."""
     document = document_of(data, name)
     if is_repair(document):
         return repair_plan(document, name, checked=checked)
-    return checked_plan(document, name) if checked else unchecked_plan(document, name)
+    return checked_plan(document, name, for_review=for_review) if checked else unchecked_plan(document, name)
 
 
 def repair_plan(document: Document, name: str, *, checked: bool = True) -> RepairPlan:

@@ -127,7 +127,7 @@ def _show_plan(
     from kubectl_upgrade.report.stage_details import stages
 
     data = plan_bytes(file)
-    plan = load_any(data, name_of(file))
+    plan = load_any(data, name_of(file), for_review=True)
     if isinstance(plan, RepairPlan):
         names, screen, details = set(plan.nodes), repair_review(plan), list(repair_stages(plan, node))
     else:
