@@ -9,7 +9,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.text import duration, visible
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.world import Cluster, Json, Machine, Nodes
+from kubectl_upgrade.world import Json, Machine, Nodes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,14 +31,8 @@ class Crash:
         return visible(f"{command} --previous" if self.previous else command)
 
 
-async def find_crash(cluster: Cluster, pod: AwaitedPod) -> Crash | None:
-    """The pod's first container that has crashed. Our RBAC role may list pods, but not get them."""
-    pods = await cluster.list(f"/api/v1/namespaces/{pod.namespace}/pods", fields=f"metadata.name={pod.name}")
-    return crash_of(pods[0]) if pods else None
-
-
 def crash_of(pod: Json) -> Crash | None:
-    """None for a static pod too, whose log the fact `health` reads."""
+    """The pod's first container that has crashed. None for a static pod, whose log the fact `health` reads."""
     metadata, status = pod["metadata"], pod.get("status") or {}
     if MIRROR in (metadata.get("annotations") or {}) or metadata.get("deletionTimestamp"):
         return None

@@ -1,7 +1,7 @@
 """Reads which images pods use and which nodes have them, for a cluster that may have no registry."""
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from itertools import chain
 from typing import NamedTuple
 
@@ -29,15 +29,8 @@ async def read_pod_images(cluster: Cluster) -> Maybe[tuple[PodImage, ...]]:
 
 
 async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
-    pods = await cluster.list_mapped("/api/v1/pods", _uses, shape=PodImagesShape)
-    uses = {use for pod_uses in pods for use in pod_uses}
-    nodes = defaultdict[str, set[str]](set)
-    # by default, a Node lists only its 50 largest images
-    for use in uses:
-        nodes[_short_name(use.image)].add(use.node)
-    for name, images in await cluster.list_mapped("/api/v1/nodes", _listed, shape=NodeImagesShape):
-        for image in images:
-            nodes[_short_name(image)].add(name)
+    uses = await _read_uses(cluster, "/api/v1/pods")
+    nodes = await _nodes_by_image(cluster, uses)
     kinds = {(use.image, use.always_pulled, use.of_kubeadm) for use in uses if use.moves or use.of_kubeadm}
     receivers = {node.name for node in await read_nodes(cluster) if not (node.windows or node.taints or node.cordoned)}
     missing = {image: tuple(sorted(receivers - nodes[_short_name(image)])) for image, _, _ in kinds}
@@ -45,6 +38,29 @@ async def _read(cluster: Cluster) -> tuple[PodImage, ...]:
         PodImage(image=image, always_pulled=always, of_kubeadm=of_kubeadm, missing_on=missing[image])
         for image, always, of_kubeadm in sorted(kinds)
     )
+
+
+async def read_nodes_with(cluster: Cluster, images: Collection[str], namespaces: Iterable[str]) -> dict[str, set[str]]:
+    """Image → the nodes that list it, or that run it in one of these namespaces."""
+    uses = [use for name in namespaces for use in await _read_uses(cluster, f"/api/v1/namespaces/{name}/pods")]
+    nodes = await _nodes_by_image(cluster, uses)
+    return {image: nodes[_short_name(image)] for image in images}
+
+
+async def _read_uses(cluster: Cluster, path: str) -> set[_Use]:
+    return set(chain.from_iterable(await cluster.list_mapped(path, _uses, shape=PodImagesShape)))
+
+
+async def _nodes_by_image(cluster: Cluster, uses: Iterable[_Use]) -> defaultdict[str, set[str]]:
+    """By the image's short name."""
+    nodes = defaultdict[str, set[str]](set)
+    # by default, a Node lists only its 50 largest images
+    for use in uses:
+        nodes[_short_name(use.image)].add(use.node)
+    for name, images in await cluster.list_mapped("/api/v1/nodes", _listed, shape=NodeImagesShape):
+        for image in images:
+            nodes[_short_name(image)].add(name)
+    return nodes
 
 
 async def read_tag_digests(cluster: Cluster, tags: Collection[str]) -> Maybe[TagDigests]:

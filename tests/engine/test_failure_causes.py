@@ -1,6 +1,7 @@
 """A failed wait or action names its cause, and diagnostics come from the node that is at fault."""
 
 import asyncio
+import re
 from dataclasses import replace
 
 import pytest
@@ -12,7 +13,7 @@ from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Maintenance, Options, Selection
 from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
+from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
@@ -53,6 +54,38 @@ async def test_a_kubelet_that_panics_after_a_reboot_is_quoted():
     golden.check(str(error), "cause on w1", "checkpoint")
     assert "\x1b" not in str(error)
     assert diagnosed(error) == ["w1"]
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize("case", ["listed", "too small to be listed", "always pulled"])
+async def test_a_replacement_that_cannot_pull_its_image_names_the_node_that_has_it(case):
+    """The drain of w1 evicts the registry that serves its own image."""
+    operator = Operator(sample(1, 2, pods_per_worker=1))
+    model, image = operator.model, "example.org/registry:1"
+    deploy(model, "registry", "w1")
+    holders, run_pod = {"w1"}, model.workloads.run_pod
+    if case != "too small to be listed":
+        model.node_object(model.nodes["w1"]).setdefault("status", {})["images"] = [{"names": [image]}]
+
+    def pull_and_run(pod):
+        container = pod["spec"]["containers"][0]
+        if container["image"] != image or pod["spec"]["nodeName"] in holders:
+            run_pod(pod)
+            return
+        container["imagePullPolicy"] = "Always" if case == "always pulled" else "IfNotPresent"
+        objects.set_pull_failed(pod, "connection refused")
+        model.later(300, lambda: model.store.holds(PODS, pod) and pull_and_run(pod))
+
+    model.workloads.run_pod = pull_and_run
+    plan = await operator.plan()
+    error = await stop(operator, plan)
+    golden.check(str(error).partition("\nw2 cannot pull ")[2].splitlines()[:2], image, "w1")
+    if case == "listed":
+        source, target = re.search(r"copy the image from (\S+) to (\S+)", str(error)).groups()
+        assert source in holders
+        holders.add(target)
+        await operator.apply(plan)
+        assert_upgraded(model)
 
 
 @pytest.mark.slow

@@ -1,8 +1,8 @@
 """Adds the cause to the error of a failed wait or action, and saves diagnostics from the node that is at fault.
 
-The cause is a broken control plane component, the last Warning or crash of each awaited pod, and the first broken link
-of each awaited node. A wait only says what it has awaited, with `awaiting`. Nothing is asked here unless its error
-reaches the operator.
+The cause is a broken control plane component, the last Warning, crash or failed pull of each awaited pod, and the first
+broken link of each awaited node. A wait only says what it has awaited, with `awaiting`. Nothing is asked here unless
+its error reaches the operator.
 
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """
@@ -14,7 +14,8 @@ from dataclasses import dataclass
 from itertools import chain
 
 from kubectl_upgrade.causes import Cause, first_cause, rejected_request
-from kubectl_upgrade.causes.crashes import Crash, find_crash, last_error_of
+from kubectl_upgrade.causes.crashes import Crash, crash_of, last_error_of
+from kubectl_upgrade.causes.failed_pulls import failed_pull_of
 from kubectl_upgrade.causes.last_warning import last_warnings, selected_pods
 from kubectl_upgrade.engine.run_state.control_plane_watch import broken_control_planes, nodes_in_progress
 from kubectl_upgrade.engine.run_state.events import Note, Watch
@@ -22,6 +23,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.health import health as parse_health
+from kubectl_upgrade.facts.pod_images import read_nodes_with
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, UpgradeError
@@ -30,7 +32,8 @@ from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.world import FactOutput, Machine, World
+from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.world import FactOutput, Json, Machine, World
 
 # for each of the pods, the nodes and the diagnostics, so that an API server that hangs cannot hide a node's error
 _API_SECONDS, _NODE_SECONDS = 15, 60
@@ -65,7 +68,9 @@ class FailureCauses:
             busy = nodes_in_progress(self.history, step)
             unhealthy = await self._explain_control_planes(error, busy)
             pods = await self._explain_pods(error, awaited)
-            crashed = await self._explain_crashes(error, pods[:_MOST_PODS])
+            objects = await self._read_pods(pods[:_MOST_PODS])
+            await self._explain_pulls(error, objects)
+            crashed = await self._explain_crashes(error, objects)
             names = dict.fromkeys((*awaited.nodes, *(pod.node for pod in pods)))
             left_out = busy | {node.name for node in unhealthy}
             nodes = [self.machines[name] for name in names if name in self.machines and name not in left_out]
@@ -101,13 +106,32 @@ class FailureCauses:
                 error.add_note(f"last warning of {visible(some_of(names))}: {warning}")
         return pods
 
-    async def _explain_crashes(self, error: StepError, pods: Sequence[AwaitedPod]) -> list[Crash]:
-        """Returns the crashes. One pod stands for the others with the same container."""
-        crashes: dict[tuple[str, str], Crash] = {}
+    async def _read_pods(self, pods: Sequence[AwaitedPod]) -> list[Json]:
+        """Our RBAC role may list pods, but not get them."""
+        objects: list[Json] = []
         async with self._attempt("read the status of the awaited pods", _API_SECONDS):
             for pod in pods:
-                if crash := await find_crash(self.world.cluster, pod):
-                    crashes.setdefault((pod.namespace, crash.container), crash)
+                path = f"/api/v1/namespaces/{pod.namespace}/pods"
+                objects += await self.world.cluster.list(path, fields=f"metadata.name={pod.name}")
+        return objects
+
+    async def _explain_pulls(self, error: StepError, pods: Sequence[Json]) -> None:
+        """Say which nodes have the images that these pods cannot pull."""
+        pulls = {pull: pod["metadata"]["namespace"] for pod in pods if (pull := failed_pull_of(pod))}
+        if not pulls:
+            return
+        steps = StepId.among(reversed(self.history.steps_begun))
+        drained = list(dict.fromkeys(step.target for step in steps if step.step == DrainNode.NAME))
+        async with self._attempt("find the nodes that have the images of the awaited pods", _API_SECONDS):
+            nodes = await read_nodes_with(self.world.cluster, {pull.image for pull in pulls}, set(pulls.values()))
+            for pull in pulls:
+                error.add_note(pull.note(nodes[pull.image], drained))
+
+    async def _explain_crashes(self, error: StepError, pods: Sequence[Json]) -> list[Crash]:
+        """Returns the crashes. One pod stands for the others with the same container."""
+        crashes: dict[tuple[str, str], Crash] = {}
+        for crash in filter(None, map(crash_of, pods)):
+            crashes.setdefault((crash.pod.namespace, crash.container), crash)
 
         async def explain(crash: Crash) -> str:
             pod = visible(str(crash.pod))
