@@ -1,17 +1,21 @@
-"""Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back."""
+"""Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back.
+
+Once another client has ended the run, its record is closed instead.
+"""
 
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
-from kubectl_upgrade.model.errors import ApiError, PlanError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError, UsageError
 from kubectl_upgrade.model.journal_entry import last_event
 from kubectl_upgrade.model.names import NAMESPACE, REPAIR_RUN_SUFFIX
 
@@ -21,6 +25,26 @@ if TYPE_CHECKING:
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import KnownRun, State, World
 
+# a command that works without the API, such as `status`, must not wait long only to close a record
+_API_SECONDS = 3
+
+
+async def close_ended_run(world: World) -> None:
+    """Close this machine's record of a run that another client has finished or aborted, and say so."""
+    if not await _unfinished(world.state):
+        return
+    from kubectl_upgrade.engine.remote import ended_elsewhere
+
+    with suppress(TimeoutError, AccessError):
+        await asyncio.wait_for(world.cluster.get(NAMESPACE), _API_SECONDS)
+        notify_closed(await ended_elsewhere.close_ended_run(world))
+
+
+def notify_closed(run: str) -> None:
+    """Say that the record of this run was closed, unless its ID is empty."""
+    if run:
+        notify(f"run {run[:8]} has already ended, so this machine's record of it is now closed")
+
 
 async def check_open_run(world: World, output: Path | None) -> str:
     """Return how to continue the cluster's unfinished run, or an empty string if it has none.
@@ -28,6 +52,7 @@ async def check_open_run(world: World, output: Path | None) -> str:
     Raises UsageError if `output` has the plan of that run, or of any unfinished run of this machine.
     """
     uid = (await world.cluster.get(NAMESPACE))["metadata"]["uid"]
+    await close_ended_run(world)
     from kubectl_upgrade.engine.run_state import lock
 
     try:

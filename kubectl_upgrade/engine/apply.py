@@ -22,7 +22,7 @@ from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
-from kubectl_upgrade.engine.ready_plan import ReadyPlan, close_if_ended_elsewhere, preflight
+from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight, require_not_ended_elsewhere
 from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_workers_missing_from_journal
 from kubectl_upgrade.engine.run_state import lock
@@ -93,8 +93,10 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
 
 async def _advise_if_ended_elsewhere(run: Run, error: LockedError) -> None:
     """If another client has ended the run, advise a new plan: applying this one again would be refused."""
-    if not await lock.holder(run.world.cluster) and await close_if_ended_elsewhere(run.world, run.plan, run.history):
-        error.fix, error.resumable = "another client has ended this run; create a new plan if any work remains", False
+    try:
+        await require_not_ended_elsewhere(run.world, run.history, await lock.holder(run.world.cluster))
+    except PlanError as ended:
+        error.fix, error.resumable = f"another client has ended this run; {ended.fix}", False
 
 
 async def _take_lock(run: Run, ready: ReadyPlan, apply_options: ApplyOptions) -> lock.Holder:

@@ -1,4 +1,4 @@
-"""Decides, without changing anything, whether `apply` starts a run, resumes its own, or takes one over."""
+"""Decides, without changing any node, whether `apply` starts a run, resumes its own, or takes one over."""
 
 from dataclasses import dataclass
 from functools import partial
@@ -9,15 +9,15 @@ from kubectl_upgrade.engine.preflight.lock_watch import LockWatch
 from kubectl_upgrade.engine.preflight.own_pod import require_client_outside
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import FoundRun, find_run, require_plan_of_journal
+from kubectl_upgrade.engine.remote.ended_elsewhere import Remains, close_ended_run, close_record, remains_of
 from kubectl_upgrade.engine.remote.fences import all_fenced, run_records
 from kubectl_upgrade.engine.remote.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.world import Fence, Journal, World
 
 
@@ -46,12 +46,14 @@ async def preflight(
     world: World, plan: Plan, take_over: str = "", campaign: Campaign | None = None, typed: ApplyCommand | None = None
 ) -> ReadyPlan:
     """Check that no other run holds the lock, that the cluster still matches the plan, and that no check blocks.
-    Changes nothing.
+    Changes nothing in the cluster, except that it records the end of a campaign's outage.
 
     `take_over`: id of a run to continue although another client started it. Raises LockedError, PlanError (stale or
     expired), AccessError, PreflightError or UsageError; in a campaign also AlreadyDoneError, OutageError, and a stop
     that needs an approval. `typed` is only for the advice in errors.
     """
+    # The plan of an ended run must be refused below. As a new run, it could reboot every node a second time.
+    await close_ended_run(world, unless_plan="" if take_over or campaign else digest(plan))
     if take_over:
         return await _check_taken_over_run(world, plan, take_over, campaign)
     if campaign is not None:
@@ -138,13 +140,9 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: 
         if not unanswered(error) or not all_fenced(await run_records(world, plan), fence):
             raise
         return ReadyPlan(plan=plan, journal=journal, offline=True)
+    await require_not_ended_elsewhere(world, history, held)
     if held is not None and (held.run, held.nonce_hash) != (journal.run, lock.hash_nonce(journal.nonce)):
         raise lock.locked_error(held)
-    if held is None and await close_if_ended_elsewhere(world, plan, history):
-        raise PlanError(
-            f"run {journal.run[:8]} was ended elsewhere: its lock and its fences are gone",
-            fix="create a new plan for the remaining work",
-        )
     ending = history.ending or (held.ending if held is not None else "")
     if ending:
         return ReadyPlan(plan=plan, journal=journal, ending=ending, locked=held is not None)
@@ -154,12 +152,15 @@ async def _check_resumed_run(world: World, plan: Plan, journal: Journal, typed: 
     return ReadyPlan(plan=plan, journal=journal, examined=examined, locked=held is not None)
 
 
-async def close_if_ended_elsewhere(world: World, plan: Plan, history: History) -> bool:
-    """For a run without a lock: finish its journal if no fence is left either, because another client has ended it."""
+async def require_not_ended_elsewhere(world: World, history: History, held: lock.Holder | None) -> None:
+    """Raise PlanError if another client has ended the run: resuming it would repeat steps that have no records left."""
     if history.ending or not history.nodes_visited():
-        return False
-    if any(record.run for record in (await run_records(world, plan)).values()):
-        return False
-    await history.record(journal_event.RunEnds("elsewhere"))
-    await history.journal.finish()
-    return True
+        return
+    remains = await remains_of(world, history.journal.run, held)
+    message = f"run {history.journal.run[:8]} was ended elsewhere: its lock and its fences are gone"
+    if remains is Remains.MARKS:
+        fix = "remove its remaining labels and cordons with `kubectl upgrade-cp abort`, then create a new plan"
+        raise PlanError(message, fix)
+    if remains is Remains.NOTHING:
+        await close_record(history)
+        raise PlanError(message, fix="create a new plan if any work remains")

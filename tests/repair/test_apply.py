@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.cli.commands.report import Form, format_report
+from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_repair
 from kubectl_upgrade.model.errors import (
     LockedError,
     NodeUnreachableError,
@@ -144,6 +145,17 @@ async def test_an_unfinished_upgrade_gets_its_fences_back():
     await site.apply(await site.plan())
     assert (node.fence, list(node.units.values()), hanging.state) == (upgrade, [hanging], "interrupted")
     assert [entry.check for entry in (await site.plan()).diagnosis] == ["unfinished-run"]
+
+
+async def test_the_record_of_a_repair_is_closed_once_a_colleague_has_finished_it():
+    site, plan = await paused("quorum", "stop")
+    own, run, machines = site.folder, site.holder, [node.machine for node in plan.nodes.values()]
+    assert not await close_ended_repair(site.world(), plan.cluster.uid, machines)
+    site.folder = Folder(0, "colleague")
+    await site.apply(plan, take_over=run)
+    site.folder = own
+    assert (await close_ended_repair(site.world(), plan.cluster.uid, machines))[:8] == run
+    assert not await site.world().state.unfinished()
 
 
 async def test_a_colleague_has_to_take_over_or_abort():

@@ -252,7 +252,7 @@ class Fleet:
         session = sessions[number]
         for call, part, method, args, kwargs in calls:
             self.on_call(self._pids[channel], context, f"{part}.{method}")
-            if part == "state" and not session.working:
+            if part == "state" and method != "unfinished" and not session.working:
                 self._begins_work(session)
             session.tasks[call] = site.loop.create_task(_call(session, part, method, args, kwargs))
         for call in cancelled:

@@ -5,7 +5,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.open_runs import notify_closed
 from kubectl_upgrade.cli.plan_file import load_any_plan
+from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 
 if TYPE_CHECKING:
@@ -28,4 +30,12 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
         return None, None
     from kubectl_upgrade.repair.leads import unfinished_plan
 
-    return None, unfinished_plan(connection.options(0))
+    repair = unfinished_plan(connection.options(0))
+    if repair is None:
+        return None, None
+    from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_repair
+
+    world, machines = connection.world(), [node.machine for node in repair.nodes.values()]
+    closed = wait_for(world, close_ended_repair(world, repair.cluster.uid, machines))
+    notify_closed(closed)
+    return None, None if closed else repair

@@ -9,11 +9,12 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+from kubectl_upgrade.cli.open_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import FAILURE_SECONDS, LONGEST_SECONDS, Silence
 from kubectl_upgrade.cli.terminal.start_time import seconds_since_start
-from kubectl_upgrade.model.errors import StoppedError, TerminatedError
+from kubectl_upgrade.model.errors import AccessError, StoppedError, TerminatedError, UpgradeError
 from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.world.pending import Wait, open_waits
 
@@ -44,8 +45,21 @@ def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = 
     return asyncio.run(_wait_for(world, work, stop))
 
 
+async def _then_close_ended_run[T](world: World, work: Coroutine[Any, Any, T]) -> T:
+    """Every command that reaches the cluster does this. `apply`, which needs the record, does it itself."""
+    try:
+        result = await work
+    except AccessError, StoppedError:
+        raise
+    except UpgradeError:
+        await close_ended_run(world)
+        raise
+    await close_ended_run(world)
+    return result
+
+
 async def _wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None) -> T:
-    task = asyncio.ensure_future(work)
+    task = asyncio.ensure_future(work if stop and stop.command == "apply" else _then_close_ended_run(world, work))
     messages = asyncio.create_task(_print_waits(is_run=stop is not None))
     detached_by: list[int] = []
     loop = asyncio.get_running_loop()

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.open_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.findings import result_data
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.suggested import complete_in_data, remember
@@ -88,6 +89,7 @@ class FleetCheck:
         cluster = ClusterCheck(state="unreachable")
         try:
             await require_api(world)
+            await close_ended_run(world)
             facts = await gather_for_upgrade(world, self.requested, self.options, self.probe_workers, also=("backups",))
             cluster, requested = check_from_facts(facts, world.clock.now()), self.requested
             # a cluster at the newest known minor is up to date, not blocked

@@ -1,4 +1,4 @@
-"""Reads many clusters at once, in this process, and changes nothing."""
+"""Reads many clusters at once, in this process, and changes nothing in them."""
 
 import asyncio
 import time
@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.open_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS
@@ -61,6 +62,9 @@ async def _state(member: Member, connection: Connection, campaign: str) -> Clust
     except UpgradeError as error:
         return ClusterState(state="invalid", message=str(error))
     try:
-        return await cluster_state(world, plan, campaign)
+        cluster = await cluster_state(world, plan, campaign)
+        if cluster.state in {"done", "outage", "aborted"}:  # no process is started for these, which would do it
+            await close_ended_run(world)
+        return cluster
     finally:
         await world.close()

@@ -25,9 +25,11 @@ from kubectl_upgrade.engine.gates.result import ensure_comparison
 from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
+from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_run
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_marked_nodes, fence_node, run_record
 from kubectl_upgrade.engine.remote.stop_requests import end_trial, is_running_trial
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
@@ -73,6 +75,11 @@ async def abort(
 
 async def _end_own_run(world: World, apply_options: ApplyOptions, without: frozenset[str], plan: Plan | None) -> None:
     namespace = await retry_api(world.clock, lambda: world.cluster.get(NAMESPACE))
+    # aborting it again would undo settings that the other client's run has made final
+    if ended := await close_ended_run(world):
+        apply_options.watch(Note(f"run {ended[:8]} has already ended, so only this machine's record of it was closed"))
+        if await retry_api(world.clock, lambda: lock.holder(world.cluster)) is None:
+            return
     journal = await world.state.resume(namespace["metadata"]["uid"])
     if journal is None:
         held = await retry_api(world.clock, lambda: lock.holder(world.cluster))

@@ -1,6 +1,6 @@
 """Fence nodes: a fenced node accepts actions from this run only."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -194,8 +194,12 @@ async def run_record(run: Run, target: NodeTarget) -> Maybe[RunRecord]:
 
 async def run_records(world: World, plan: Plan, without: frozenset[str] = frozenset()) -> Mapping[str, RunRecord]:
     """The records of runs on each control plane, by name. Raises AccessError if a control plane is unreachable."""
-    asked = [machine(node) for node in plan.control_planes if node.name not in without]
-    hosts = await probe_hosts(world.nodes, asked, ("run",))
+    return await read_run_records(world, [machine(node) for node in plan.control_planes if node.name not in without])
+
+
+async def read_run_records(world: World, machines: Sequence[Machine]) -> Mapping[str, RunRecord]:
+    """The same for these machines."""
+    hosts = await probe_hosts(world.nodes, machines, ("run",))
     records: dict[str, RunRecord] = {}
     for name, host in hosts.items():
         record = host if isinstance(host, Unknown) else host.run

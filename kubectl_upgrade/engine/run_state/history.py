@@ -121,6 +121,8 @@ class JournalState:
     def take(self, entry: Entry) -> None:
         """Update the state from one entry."""
         event, at = entry.event, datetime.fromisoformat(entry.at)
+        if event == journal_event.RunEnds("elsewhere"):
+            return  # any later command may have recorded it, so its time says nothing about the run
         if self._last_at is not None and not isinstance(event, journal_event.ApplyBegins):
             self.total_seconds += (at - self._last_at).total_seconds()
         self._last_at = at
