@@ -114,8 +114,8 @@ def certificate_lines(nodes: Iterable[NodeCertificates]) -> list[str]:
 def _statements(node: NodeCertificates) -> Iterator[tuple[str, str]]:
     expiries: dict[str, list[str]] = {}
     for each in node.renewed:
-        form = "%Y-%m-%d %H:%M UTC" if each.after.date() == each.before.date() else "%Y-%m-%d"
-        expiries.setdefault(f"{each.after:{form}} instead of {each.before:{form}}", []).append(each.name)
+        dates = dict.fromkeys(str(at.date()) for at in (each.after, each.before))
+        expiries.setdefault(" instead of ".join(dates), []).append(each.name)
     for expiry, names in expiries.items():
         yield "renewed", f"valid until {expiry} ({', '.join(names)})"
     if node.added:
