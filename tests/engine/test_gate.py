@@ -371,9 +371,10 @@ async def test_a_worker_starts_only_if_it_will_be_done_before_the_window_closes(
     soon = Window(from_="23:00", to="00:10", zone="UTC")
     with pytest.raises(WindowClosedError, match=r"a node needs 1200 s \(no node has finished yet"):
         await _pass(window=soon)
-    await _pass(window=soon, history=_history(slowest={"v1.35.4/workers": 500.0}))
-    with pytest.raises(WindowClosedError, match=r"700 s .*slowest node"):
-        await _pass(window=soon, history=_history(slowest={"v1.35.4/workers": 700.0}))
+    later = Window(from_="23:00", to="00:18", zone="UTC")
+    await _pass(window=later, history=_history(slowest={"v1.35.4/workers": 100.0}))
+    with pytest.raises(WindowClosedError, match=r"1100 s .*slowest node so far, plus the drain timeout"):
+        await _pass(window=later, history=_history(slowest={"v1.35.4/workers": 200.0}))
 
 
 async def test_no_worker_starts_once_the_drains_have_taken_their_time() -> None:
