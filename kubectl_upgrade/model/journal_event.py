@@ -279,6 +279,14 @@ class Outages(JournalEvent):
     """kind, name, and each start and end in seconds since 1970; the end is None until it is known"""
 
 
+@_event("unplanned-workers")
+class UnplannedWorkers(JournalEvent):
+    """At the end of the run, these workers are not in its plan, and have an older kubelet."""
+
+    subject: str = ""
+    nodes: Sequence[str]
+
+
 @_event("disk-pressure")
 class DiskPressure(JournalEvent):
     """The Node with this name has got the condition DiskPressure."""

@@ -122,12 +122,12 @@ async def _last_seen(world: World) -> datetime | None:
 
 
 def _progress(evidence: Evidence) -> lock.Progress | None:
-    if evidence.held and evidence.held.progress:
-        return evidence.held.progress
+    """The lock may lack the last node of a killed client, and a new journal the nodes before its takeover."""
+    known = [evidence.held.progress] if evidence.held and evidence.held.progress else []
     if evidence.journal and evidence.plan:
         targets = last_changes(evidence.plan)
-        return lock.Progress(evidence.journal.count_done(targets), len(targets))
-    return None
+        known.append(lock.Progress(evidence.journal.count_done(targets), len(targets)))
+    return max(known, key=lambda progress: progress.done, default=None)
 
 
 def _advice(evidence: Evidence, state: State, *, resumable: bool) -> tuple[str, ...]:

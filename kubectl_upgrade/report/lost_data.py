@@ -1,19 +1,20 @@
 """The sections of a result about the data that workloads have lost, and about images that have changed."""
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
+from kubectl_upgrade.engine.run_state.history import JournalState, non_disruptive_stages
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.lost_data import LostData
 from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Plan
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.engine.run_state.history import JournalState
+from kubectl_upgrade.steps.draining.drain import DrainNode
 
 LOST_DATA = "Lost local data"
 # `sha256:` and the 12 digits that container tools print
 _SHORT_DIGEST = 19
+# its epoch
+_FIRST_TAKEOVER = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,8 +33,17 @@ def losses_of(plan: Plan, past: JournalState) -> RunLosses:
     named = set(plan.may_lose)
     if expected:
         named.update(expected.accepted, expected.scratch)
-    earlier = sorted(named - {lost.name for lost in data}) if past.shared else []
+    earlier = sorted(named - {lost.name for lost in data}) if _may_lack_drains(plan, past) else []
     return RunLosses(data, earlier, past.losses.changed_images)
+
+
+def _may_lack_drains(plan: Plan, past: JournalState) -> bool:
+    """Whether another client may have evicted pods. One that has only prepared the nodes has not."""
+    if not (past.shared and (plan.steps_of(DrainNode) or plan.managed)):
+        return False
+    by_others = {TargetId.parse(target).stage_id for target in past.targets_done - past.targets_begun}
+    # after several takeovers, another client may have continued with a node that this journal has
+    return bool(past.adopted or by_others - non_disruptive_stages(plan)) or past.epoch > _FIRST_TAKEOVER
 
 
 def loss_sections(losses: RunLosses) -> dict[str, list[str]]:

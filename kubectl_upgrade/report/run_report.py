@@ -147,6 +147,8 @@ class RunReport:
     downtime: list[DownWorkload] | None = None
     """None if the run has not followed the workloads"""
     undrained: UndrainedNodes | None = None
+    unplanned: tuple[str, ...] = ()
+    """the workers that are not in the plan, and had an older kubelet at the end"""
     losses: RunLosses = field(default_factory=RunLosses)
     excuses: list[Excuse] = field(default_factory=list)
     """the losses that did not stop the run, and whatever it has not compared or tested"""
@@ -199,7 +201,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     report.health = past.with_downtime(health_verdict(past.health)) if past.health else ""
     report.downtime = past.downtime.workloads if past.downtime.watched_until else None
     report.losses = losses_of(plan, past)
-    report.undrained = undrained_nodes(past)
+    report.undrained, report.unplanned = undrained_nodes(past), past.unplanned
     report.excuses = all_excuses(past.health, report.skipped)
     report.workloads = past.health
     if plan.cluster_configuration.etcd == "stacked":

@@ -161,7 +161,7 @@ def record_lines(report: RunReport) -> Iterator[tuple[str, str]]:
     yield from (("Backups", line) for line in backups)
     if not backups:
         yield "Backups", "none"
-    behind = left_behind(plan)
+    behind = (*left_behind(plan), *report.unplanned)
     if behind:
         yield "Not upgraded", f"kubelets of {some_of(behind, 10)}"
     if plan.is_maintenance:

@@ -144,7 +144,7 @@ class Readiness:
             if live or (owner and owner.replicas):
                 timeline.wanted_at = requested_at
                 timeline.is_evicted &= all(pod.ready_since == inf for pod in timeline.pods.values())
-            elif owner or not timeline.is_evicted or workload.kind == POD:
+            elif owner or not (pods or timeline.is_evicted) or workload.kind == POD:
                 self._forget(workload, requested_at)
         await self._record_changes(workloads)
 
@@ -167,10 +167,12 @@ class Readiness:
 
     async def see_drain(self, pods: Sequence[Replica]) -> None:
         """Take in the pods that a drain has just found on its node, or evicted."""
-        for pod in [pod for pod in pods if pod.terminating and pod.ready and pod.uid not in self._evicted]:
+        for pod in [pod for pod in pods if pod.terminating and pod.uid not in self._evicted]:
             self._evicted.add(pod.uid)
-            if pod.workload.runs_pods and pod.workload not in self._broken:
-                self._timelines.setdefault(pod.workload, _Timeline()).is_evicted = True
+            if pod.ready and pod.workload.runs_pods and pod.workload not in self._broken:
+                self._timelines.setdefault(pod.workload, _Timeline())
+            if timeline := self._timelines.get(pod.workload):
+                timeline.is_evicted = True
         await self.see_pods(pods, self._now())
 
     async def see_owners(self, owners: Mapping[Workload, Owner]) -> None:

@@ -1,7 +1,7 @@
 """Prints the summary of a run."""
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import notify
@@ -22,11 +22,11 @@ _LISTED_WORKLOADS = 4
 _CELL = 7
 
 
-def left_behind_lines(plan: Plan) -> Iterator[str]:
-    """One line, or none if the plan upgrades every kubelet."""
+def left_behind_lines(plan: Plan, unplanned: Iterable[str] = ()) -> Iterator[str]:
+    """One line, or none if every kubelet was upgraded."""
     from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind
 
-    names = tuple(dict.fromkeys((*left_behind(plan), *awaiting_deletion(plan))))
+    names = tuple(dict.fromkeys((*left_behind(plan), *awaiting_deletion(plan), *unplanned)))
     if names:
         yield f"kubelets that this plan does not upgrade: {some_of(names, 10)}"
 
@@ -57,7 +57,7 @@ def print_facts(plan: Plan, history: History, run: str, state: str, *, verbose: 
         for line in time_lines(times_of(history), columns_of(sys.stderr)):
             notify(line)
     notify(f"\n{state}; the run's locks were removed.")
-    for line in (*availability_lines(history), *left_behind_lines(plan)):
+    for line in (*availability_lines(history), *left_behind_lines(plan, history.unplanned)):
         notify(line)
     for directory, nodes in backup_directories(plan, history, run):
         notify(f"Backups stay on {nodes} in {directory}. They contain every Secret; see `kubectl upgrade-cp backups`.")
@@ -108,7 +108,7 @@ def _work_done(plan: Plan, history: History) -> str:
     rollouts = _finished_rollouts(plan, history)
     took = duration(history.total_seconds)
     took = f"; this client took the run over and worked for {took}" if history.shared else f" in {took}"
-    behind = {node.name for node in node_targets(plan)}.intersection(left_behind(plan))
+    behind = {node.name for node in node_targets(plan)}.intersection(left_behind(plan)).union(history.unplanned)
     left = f", and left {several(len(behind), 'kubelet')} behind" if behind else ""
     return f"{verb} {nodes}{rollouts}{took}{left}."
 

@@ -22,6 +22,7 @@ from kubectl_upgrade.engine.cleanup.undo import (
 )
 from kubectl_upgrade.engine.cleanup.unfinished_replacement import end_replacement
 from kubectl_upgrade.engine.gates.result import ensure_comparison
+from kubectl_upgrade.engine.gates.unplanned_workers import record_unplanned_workers
 from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
@@ -33,6 +34,7 @@ from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
+from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.continuing import where_the_plan_is
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.lost_nodes import abort_without
@@ -40,7 +42,8 @@ from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.steps.targets import NodeTarget, Worker, machine
 from kubectl_upgrade.world import World
 
 
@@ -161,8 +164,21 @@ async def finish_ending(run: Run, how: str) -> None:
         raise StoppedError(
             "the abort of this run is finished", fix="create a new plan for the remaining work", resumable=False
         )
+    if not run.history.ending:
+        await _record_finished_work(run)
     await ensure_comparison(run)
     await clean_up(run)
+
+
+async def _record_finished_work(run: Run) -> None:
+    """Only the lock says that all steps are done. The journal has to say so too, because the result comes from it."""
+    present = {node.uid for node in await run.api(run.node_list.fresh)}
+    for stage_target in stage_targets(run.plan):
+        if str(stage_target) not in run.history.targets_done:
+            has_left = isinstance(stage_target.target, Worker) and stage_target.target.uid not in present
+            await run.history.record(journal_event.TargetDone(str(stage_target), between=0, left=has_left))
+    await record_unplanned_workers(run)
+    await run.history.record(journal_event.RunEnding("done"))
 
 
 async def abort_run(run: Run, without: frozenset[str]) -> None:

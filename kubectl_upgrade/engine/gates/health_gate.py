@@ -19,6 +19,7 @@ from kubectl_upgrade.engine.gates.result import record_comparison, snapshot_befo
 from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.gates.undrained_pods import compare_undrained_pods
 from kubectl_upgrade.engine.resume.evidence import prepared_among
+from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.excuse import Excuse, Kind
@@ -158,6 +159,7 @@ async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
 async def require_health_at_end(run: Run) -> None:
     """The same before the run is done, once its effects can have shown. Records the result."""
     clean, deadline = 0, run.world.clock.monotonic() + LONGEST_OBSERVATION_SECONDS
+    await publish_progress(run, "comparing the workloads with their state before the run")
     await wait_for_effects(run)
     silent = await wait_for_heartbeats(run)
     for _ in range(_LAST_ROUNDS):

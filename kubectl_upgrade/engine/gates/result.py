@@ -12,6 +12,7 @@ from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.comparison import Comparison, Problem
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.comparison import compare
+from kubectl_upgrade.workloads.excuses.uncounted import evicted_pods
 from kubectl_upgrade.workloads.health import POD, Baseline
 from kubectl_upgrade.workloads.left_down import left_down
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
@@ -82,4 +83,5 @@ async def ensure_comparison(run: Run) -> None:
     """Repeat the comparison in a client that takes a run over during its cleanup, while the baseline still exists."""
     if run.history.health is None and (baseline := await baseline_store.load(run)):
         await follow_readiness(run, baseline)
-        await record_comparison(run, baseline, baseline.excuses)
+        health = await run.api(lambda: run.health.cluster(baseline))
+        await record_comparison(run, baseline, {*baseline.excuses, *evicted_pods(baseline, health)})

@@ -8,21 +8,18 @@ from collections.abc import Sequence
 
 from kubectl_upgrade.engine.gates.health_gate import require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
+from kubectl_upgrade.engine.gates.unplanned_workers import record_unplanned_workers
 from kubectl_upgrade.engine.loop.next_stage import NextStage
 from kubectl_upgrade.engine.loop.pauses import is_pause_after, next_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.loop.stage import run_stage
 from kubectl_upgrade.engine.loop.step_table import handlings_of
 from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
-from kubectl_upgrade.facts.machines.membership import objects_of_cluster
-from kubectl_upgrade.facts.machines.read import read_machines
-from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model.errors import AccessError, PreflightError, StepError, StoppedError
+from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import stage_targets, targets_of
-from kubectl_upgrade.planner.plan_again import plan_again
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 
 
@@ -43,7 +40,7 @@ async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:
             await require_health_at_stop(run)
         raise
     await require_health_at_end(run)
-    await _report_joined(run)
+    await record_unplanned_workers(run)
 
 
 async def _pass_stage(run: Run, hop: Hop, stage: Stage, absent: frozenset[str], limits: Limits) -> None:
@@ -138,25 +135,3 @@ def _unfinished(run: Run, hop: Hop, absent: frozenset[str]) -> list[str]:
         if is_present and str(stage_target) not in run.history.targets_done:
             names.append(stage_target.target.name)
     return list(dict.fromkeys(names))
-
-
-async def _report_joined(run: Run) -> None:
-    """Name the workers that still run an older kubelet because they are not in the plan."""
-    if run.plan.is_maintenance:
-        return
-    planned_uids = {node.uid for pool in run.plan.pools for node in pool.nodes}
-    try:
-        nodes = await run.api(lambda: read_nodes(run.world.cluster))
-        workers = [node for node in nodes if not node.control_plane and not node.windows]
-        outdated = [node for node in workers if node.uid not in planned_uids and node.kubelet < run.plan.cluster.to]
-        # The node of a Cluster API Machine is upgraded by its controller, so a new plan would not help it.
-        owned = objects_of_cluster(await read_machines(run.world.cluster), nodes).owners if outdated else {}
-    except AccessError, PreflightError:
-        return  # not worth a failure: the plan is done
-    joined = [f"{node.name} ({node.kubelet})" for node in outdated if node.name not in owned]
-    if joined:
-        advice = f"to upgrade them: {plan_again(run.plan, reached=run.plan.cluster.to, all_workers=True)}"
-        run.note(f"not in the plan, so not upgraded: {some_of(joined)}; {advice}")
-    machines = [f"{node.name} ({node.kubelet}, {owned[node.name].owner})" for node in outdated if node.name in owned]
-    if machines:
-        run.note(f"warning: these Machines were not replaced, and still run an older kubelet: {some_of(machines)}")

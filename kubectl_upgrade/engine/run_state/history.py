@@ -78,6 +78,8 @@ class JournalState:
     """the health baseline, as baseline_store.py encodes it"""
     health: journal_event.Health | None = None
     """the result of the last comparison with it"""
+    unplanned: tuple[str, ...] = ()
+    """the workers that are not in the plan, and had an older kubelet at the end"""
     downtime: Downtime = field(default_factory=Downtime)
     losses: Losses = field(default_factory=Losses)
     overruns: Overruns = field(default_factory=Overruns)
@@ -237,6 +239,8 @@ class JournalState:
                 self.baseline = event.baseline
             case journal_event.Health():
                 self.health = event
+            case journal_event.UnplannedWorkers():
+                self.unplanned = tuple(event.nodes)
             case journal_event.Neighbours():
                 self.neighbours = UnmanagedAddOns.of(event)
 

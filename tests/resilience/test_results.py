@@ -1,0 +1,12 @@
+"""An observer confirms every line of the results of random runs. `make lives` runs further seeds."""
+
+import pytest
+
+from tests.resilience.results import run_seed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(24))
+def test_every_line_of_a_result_is_true(seed):
+    story = run_seed(seed)
+    assert not story.defect, str(story)
