@@ -9,6 +9,7 @@ from kubectl_upgrade.model.endpoint import host_and_port, may_be_a_node
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.logins import FailedLogin, login_problems
 from kubectl_upgrade.model.lost_nodes import DELETE_NODE
+from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
@@ -21,7 +22,7 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
     If a login fails halfway through an upgrade, the cluster is left with mixed versions.
     """
-    addresses = {node.name: node.internal_ip for node in facts.nodes}
+    nodes = {node.name: node for node in facts.nodes}
     for problem in login_problems(facts.hosts):
         for name in problem.nodes:
             yield Finding(Level.BLOCKER, f"could not log in: {problem.message}", name, problem.fix)
@@ -30,15 +31,33 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         if answer == NOT_ASKED:
             continue  # only the run's record was read from this node
         if not isinstance(answer, Host | FailedLogin):
-            fix = (
-                f"make sure that the machine is running and that `ssh {quote(addresses.get(name) or name)} true` works"
-            )
+            known = nodes.get(name)
+            address = known.internal_ip if known else ""
+            fix = f"make sure that the machine is running and that `ssh {quote(address or name)} true` works"
             if any(worker.name == name for worker in facts.workers):
                 fix += f", or plan without it: --exclude {name}"
-            yield Finding(Level.BLOCKER, f"not reachable over ssh: {answer.reason}", name, fix)
+            message = f"not reachable over ssh: {answer.reason}"
+            if known and is_down(facts, known):
+                message, fix = f"is not Ready, and {message}", fix + last_resort(facts, known)
+            yield Finding(Level.BLOCKER, message, name, fix)
     for node in facts.control_planes:
         if node.name not in facts.hosts:
             yield Finding(Level.BLOCKER, "was not probed over ssh", node=node.name, fix="give the Node an InternalIP")
+
+
+def is_down(facts: Facts, node: NodeObject) -> bool:
+    """Whether neither its kubelet nor ssh answers. That is one finding, of nodes-reachable."""
+    host = facts.hosts.get(node.name)
+    return not node.ready and isinstance(host, Unknown) and not isinstance(host, FailedLogin) and host != NOT_ASKED
+
+
+def last_resort(facts: Facts, node: NodeObject) -> str:
+    """The end of the fix for a Node that is not Ready. A machine that answers is not gone."""
+    if isinstance(facts.hosts.get(node.name), HostFacts):
+        return ""
+    if node.control_plane:  # deleting the Node would leave its etcd member behind
+        return f"; if its machine is gone for good, `{PLAN_REPAIR}` says how to remove it"
+    return f"; {DELETE_NODE}"
 
 
 def lacks_control_plane(facts: Facts) -> bool:

@@ -4,11 +4,12 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, systems
+from kubectl_upgrade.checks.node_access import is_down, last_resort
 from kubectl_upgrade.model.continuing import plan_command
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet
 from kubectl_upgrade.model.health import Health
 from kubectl_upgrade.model.lost_nodes import DELETE_NODE
-from kubectl_upgrade.model.names import CORDON_ANNOTATION, PLAN_REPAIR
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.placement import CORDON_TAINT
 from kubectl_upgrade.model.system import Host, System
@@ -23,10 +24,10 @@ def nodes_ready(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
     An upgrade takes nodes out of service. If another node is already down, the remaining nodes may not have enough
     capacity for the evicted pods, or etcd may lose its quorum. If ssh reaches the node, the finding names the first
-    component that is broken there, with its last error.
+    component that is broken there, with its last error. If ssh does not, nodes-reachable reports the node.
     """
     for node in facts.linux:
-        if node.ready:
+        if node.ready or is_down(facts, node):
             continue
         host = facts.hosts.get(node.name)
         health = host.health if isinstance(host, HostFacts) else None
@@ -36,16 +37,7 @@ def nodes_ready(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         else:
             without = "" if node.control_plane else f", or plan without it: --exclude {node.name}"
             fix = f"check `kubectl describe node {node.name}` and repair the node{without}"
-            yield Finding(Level.BLOCKER, "is not Ready", node.name, fix + _last_resort(facts, node))
-
-
-def _last_resort(facts: Facts, node: NodeObject) -> str:
-    """The end of the fix for a Node that is not Ready. A machine that answers is not gone."""
-    if isinstance(facts.hosts.get(node.name), HostFacts):
-        return ""
-    if node.control_plane:  # deleting the Node would leave its etcd member behind
-        return f"; if its machine is gone for good, `{PLAN_REPAIR}` says how to remove it"
-    return f"; {DELETE_NODE}"
+            yield Finding(Level.BLOCKER, "is not Ready", node.name, fix + last_resort(facts, node))
 
 
 # kubeadm's unit restarts a kubelet after 10 s, and a kubelet that fails does so within seconds
@@ -248,7 +240,7 @@ def left_out_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             yield Finding(Level.BLOCKER, problem, node=node.name, fix=f"include {node.name} in the plan")
         elif not node.ready:
             too_old = f"; it could not rejoin the cluster: {problem}" if problem else ""
-            fix = f"repair it and plan again with --to {context.target}{_last_resort(facts, node)}"
+            fix = f"repair it and plan again with --to {context.target}{last_resort(facts, node)}"
             yield Finding(Level.WARN, f"is not Ready and is excluded from the plan{too_old}", node.name, fix)
     if left:
         names = some_of([f"{node.name} ({node.kubelet})" for node in left])

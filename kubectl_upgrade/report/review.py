@@ -1,12 +1,10 @@
 """The first screen of a plan's review. Text, Markdown and JSON all render the same `Review`."""
 
-import re
 from collections import Counter
-from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import NamedTuple
 
+from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.checksums import Edit, edited_parts
 from kubectl_upgrade.planfile.overview import overview, title
@@ -27,16 +25,6 @@ _RESULTS = {
     "waived": "waived finding",
     "info": "note",
 }
-
-
-class FindingText(NamedTuple):
-    """A finding without its node, so that equal findings can be grouped."""
-
-    result: str
-    check: str
-    message: str
-    fix: str
-    diff: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,33 +78,6 @@ def _edits(parts: list[Edit] | None) -> str:
     if parts is None:
         return "unknown: the file has no checksums"
     return f"yes: {some_of([*map(str, parts)], 20)}" if parts else "no, according to the checksums in the file"
-
-
-def with_their_nodes(node_findings: Iterable[tuple[FindingText, str | None]]) -> list[tuple[FindingText, list[str]]]:
-    """Each finding once, with its nodes. A finding about the whole cluster has none.
-
-    Texts that differ only in the name of their node count as equal. That name is then replaced by `NODE`.
-    """
-    once: dict[FindingText, dict[str, FindingText]] = {}
-    node_findings = list(node_findings)
-    counts = Counter(finding for finding, _ in node_findings)
-    for finding, node in node_findings:
-        alike = (
-            finding
-            # a text that several nodes share may name one of them
-            if node is None or counts[finding] > 1
-            else finding._replace(message=of_any_node(finding.message, node), fix=of_any_node(finding.fix, node))
-        )
-        once.setdefault(alike, {})[node or ""] = finding
-    return [
-        (alike if len(same) > 1 else next(iter(same.values())), [node for node in same if node])
-        for alike, same in once.items()
-    ]
-
-
-def of_any_node(text: str, node: str) -> str:
-    """The text with `NODE` in place of the node's name."""
-    return re.sub(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", "NODE", text) if node in text else text
 
 
 def findings(plan: Plan) -> list[tuple[FindingText, list[str]]]:

@@ -4,11 +4,11 @@ import json
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from kubectl_upgrade.checks.grouping import of_any_node
 from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.base_order import add_ons_seconds, at_once
 from kubectl_upgrade.planner.default_plan import node_count
-from kubectl_upgrade.report.review import of_any_node
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.world import Json

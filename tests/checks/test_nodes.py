@@ -156,10 +156,8 @@ def test_an_unhealthy_worker_that_answers_is_not_off():
 def test_workers_block_when_none_of_them_answers():
     facts = _off("w1", "w2")
     assert left_out_of(facts, Selection()) == frozenset()
-    assert {check_result.check for check_result in blockers(run_checks(facts, CheckContext(TARGET)))} == {
-        "nodes-ready",
-        "nodes-reachable",
-    }
+    found = blockers(run_checks(facts, CheckContext(TARGET)))
+    assert [(one.check, one.finding.node) for one in found] == [("nodes-reachable", "w1"), ("nodes-reachable", "w2")]
 
 
 def test_a_worker_selected_by_name_is_not_left_out():

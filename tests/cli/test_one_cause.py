@@ -9,7 +9,7 @@ from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_re
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
+from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.operator import Operator
 from tests.support.output import lines_with
@@ -44,6 +44,18 @@ async def test_an_unreachable_node_is_one_blocker(node):
     assert count == 1
     assert len(lines_with(text, "No route to host")) == 1
     assert not lines_with(text, "info", node)
+
+
+async def test_a_machine_that_is_down_is_one_blocker_with_the_advice_for_both():
+    operator = Operator(sample(3, 2, FROM, pods_per_worker=1))
+    await operator.plan(TO)
+    operator.model.nodes["cp2"].boot_seconds = 3600
+    reboot(operator.model, operator.model.nodes["cp2"])
+    await asyncio.sleep(120)
+    count, text = await checked(operator)
+    assert count == 1
+    assert lines_with(text, "BLOCKS", "cp2", "not Ready", "No route to host")
+    assert lines_with(text, "->", "ssh ", "plan --repair")
 
 
 async def test_unreachable_nodes_share_the_line_of_what_was_not_checked():

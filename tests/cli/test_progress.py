@@ -183,9 +183,7 @@ def test_a_log_reports_long_waits_and_a_silent_api(capsys: pytest.CaptureFixture
         progress(StepWaits(_step("w1"), "a pod"))
         progress(ApiAsked("reads", answered=not 10 <= second < 20, silent=second - 9.0 if 10 <= second <= 20 else 1.0))
     progress(StepSays(_step("w1"), "chatter"))
-    golden.check(
-        capsys.readouterr().err.splitlines(), "00:00:14", "00:00:20", "00:00:30", "00:00:55", "5 s", "11 s", "30 s"
-    )
+    golden.check(capsys.readouterr().err.splitlines(), "00:00:14", "00:00:20", "00:00:45", "5 s", "11 s", "45 s")
 
 
 def test_json_events_keep_their_fields(capsys: pytest.CaptureFixture[str]) -> None:

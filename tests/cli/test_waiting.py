@@ -10,19 +10,18 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime
-from functools import partial
 from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.terminal.signals import patience_seconds, wait_for
+from kubectl_upgrade.cli.terminal.signals import WaitPrinter, patience_seconds, wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
 from kubectl_upgrade.world import Machine, RealClock, World
 from kubectl_upgrade.world.hooks import HooksDirectory
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions
 from kubectl_upgrade.world.kubernetes import KubernetesCluster
-from kubectl_upgrade.world.pending import open_waits, track_wait
+from kubectl_upgrade.world.pending import Wait, open_waits, track_wait
 from kubectl_upgrade.world.ssh import Ssh
 from kubectl_upgrade.world.ssh_options import SshOptions
 from kubectl_upgrade.world.state import DirectoryState
@@ -120,18 +119,19 @@ def test_a_silent_server_is_given_up_after_the_last_try(tmp_path, capsys) -> Non
 def test_a_node_that_never_answers_is_reported(tmp_path, capsys, stub) -> None:
     stub("case $* in *-O*) ;; *) exec sleep 60 ;; esac")
     machine = Machine("w1", "192.0.2.1")
-    line = first_line(tmp_path, lambda world: world.nodes.call(machine, "looking", [], b"true", 60), capsys)
+    # overdue from the start, because a log names routine work only after half a minute
+    line = first_line(tmp_path, lambda world: world.nodes.call(machine, "looking", [], b"true", 60, -30), capsys)
     golden.check(re.sub(r" (\.\.\.|\(since.*)$", "", line), "looking", "w1 (192.0.2.1)")
 
 
-@pytest.mark.slow
-def test_routine_work_is_progress_at_first_and_gets_its_timeout_when_it_is_slow(tmp_path, capsys) -> None:
-    async def ask(_world: World, late: int) -> None:
-        with track_wait("gathering facts on w1", 60, usual_seconds=-late, routine=True):
-            await asyncio.sleep(60)
+def test_on_a_terminal_routine_work_is_progress_at_first_and_gets_its_timeout_when_it_is_slow(capsys) -> None:
+    def line(late: int) -> str:
+        wait = Wait("gathering facts on w1", 0, -late, 60, routine=True)
+        WaitPrinter(0, on_terminal=True, is_run=True).look([wait], 0)
+        return capsys.readouterr().err
 
-    assert not re.search(_TIME, first_line(tmp_path, partial(ask, late=2), capsys))
-    assert seconds_until_timeout(first_line(tmp_path, partial(ask, late=60), capsys)) == pytest.approx(60, abs=2)
+    assert line(late=2) == "gathering facts on w1 ...\n"
+    assert seconds_until_timeout(line(late=60)) == pytest.approx(60, abs=2)
 
 
 def test_of_several_waits_the_oldest_is_named_and_the_others_are_counted(tmp_path, capsys) -> None:

@@ -154,7 +154,7 @@ async def test_a_worker_that_is_down_stops_the_plan_until_it_is_left_out():
     await asyncio.sleep(120)
     world = simulated_world(operator.model, operator.folder)
     stops = [result.check for result in blockers((await plan_rollback(world, OPTIONS)).check_results)]
-    assert "nodes-ready" in stops
+    assert "nodes-reachable" in stops
     options = replace(OPTIONS, selection=Selection(exclude=("w4",)))
     assert not blockers((await plan_rollback(world, options)).check_results)
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.text import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks import CheckResult
-    from kubectl_upgrade.report.review import FindingText
+    from kubectl_upgrade.checks.grouping import FindingText
 
 # result → its mark in the output and the mark's colour (ECMA-48), the worst first
 MARKS = {
@@ -27,7 +27,9 @@ _INDENT = max(len(mark) for mark, _ in MARKS.values()) + 2
 
 def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | None = None) -> None:
     """Print the findings, and count the checks that passed. The stream is stderr if none is given."""
-    grouped = _grouped(check_results)
+    from kubectl_upgrade.checks.grouping import grouped_results
+
+    grouped = grouped_results(check_results)
     passed = sum(result.result == "pass" for result in check_results)
     stream = stream or sys.stderr
     # a terminal shows the end of the output; a file or a pager shows its beginning
@@ -38,16 +40,9 @@ def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | N
 
 def count_blockers(check_results: Sequence[CheckResult]) -> int:
     """As many as are printed: a finding that several nodes share counts once."""
-    return sum(finding.result == "blocker" for finding, _ in _grouped(check_results))
+    from kubectl_upgrade.checks.grouping import grouped_results
 
-
-def _grouped(check_results: Sequence[CheckResult]) -> list[tuple[FindingText, list[str]]]:
-    from kubectl_upgrade.report.review import FindingText, with_their_nodes
-
-    findings = ((result.result, result.check, result.finding) for result in check_results if result.finding is not None)
-    return with_their_nodes(
-        (FindingText(result, check, f.message, f.fix, f.diff), f.node) for result, check, f in findings
-    )
+    return sum(finding.result == "blocker" for finding, _ in grouped_results(check_results))
 
 
 def result_data(check_result: CheckResult) -> dict[str, Any]:

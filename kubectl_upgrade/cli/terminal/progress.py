@@ -37,7 +37,9 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import Clock
 
 # a step is slow after this time
-_SLOW_SECONDS = 30.0
+_SLOW_SECONDS = 60.0
+# a wait that has reported no failure for this time is over
+_STALE_SECONDS = 30.0
 _TICK_SECONDS = 0.5
 # an API outage is printed after this time: a load balancer needs some seconds to notice a stopped server
 _SILENT_SECONDS = 5.0
@@ -113,7 +115,7 @@ class _RunningStep:
         """Its line. The next one is due when it has run twice as long, so that many slow steps do not flood the log."""
         self.due = now + max(_SLOW_SECONDS, now - self.began)
         elapsed = duration(now - self.began)
-        is_waiting = self.missing and now - self.missing_at <= _SLOW_SECONDS
+        is_waiting = self.missing and now - self.missing_at <= _STALE_SECONDS
         state = f"is waiting ({elapsed}): {self.missing}" if is_waiting else f"is running ({elapsed})"
         return f"  {self.target:<10} {self.name} {state}"
 

@@ -5,7 +5,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
-from kubectl_upgrade.checks.base import Finding, systems
+from kubectl_upgrade.checks.base import Finding, Level, systems
+from kubectl_upgrade.checks.grouping import grouped_results
 from kubectl_upgrade.engine.preflight.downloads import check_workers_without_uploads, verify_downloads
 from kubectl_upgrade.engine.preflight.unlisted_settings import require_listed_settings
 from kubectl_upgrade.engine.resume.evidence import Traces
@@ -127,9 +128,9 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
         pod_images = await retry_api(world.clock, partial(read_pod_images, world.cluster), PREFLIGHT_RETRY_SECONDS)
         facts = replace(facts, pod_images=pod_images, downloads=downloads)
     check_results = run_checks(facts, context, waived, plan.covered_losses)
-    blocking = _blocking(check_results, facts, comparison.half_done)
+    blocking = _each_once(_blocking(check_results, facts, comparison.half_done))
     if blocking:
-        message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(_each_once(blocking))}"
+        message = f"the checks found {several(len(blocking), 'blocker')}:\n{_indented(blocking)}"
         raise PreflightError(message, fix="fix the problems listed above")
     # the remaining blockers only warn: the run's own waits check them
     results = tuple(
@@ -361,12 +362,10 @@ def _skippable(plan: Plan) -> Iterator[PoolNode | Managed]:
 
 def _each_once(blocking: Sequence[CheckResult]) -> list[CheckResult]:
     """Merge blockers that differ only in their node."""
-    nodes: dict[tuple[str, Finding], list[str]] = {}
-    for blocker in blocking:
-        if blocker.finding:
-            same = nodes.setdefault((blocker.check, replace(blocker.finding, node=None)), [])
-            same += filter(None, [blocker.finding.node])
-    return [CheckResult(check, "blocker", replace(finding, node=some_of(on))) for (check, finding), on in nodes.items()]
+    return [
+        CheckResult(text.check, "blocker", Finding(Level.BLOCKER, text.message, some_of(nodes), text.fix))
+        for text, nodes in grouped_results(blocking)
+    ]
 
 
 def _indented(lines: Sequence[object]) -> str:
