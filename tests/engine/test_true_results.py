@@ -35,7 +35,7 @@ async def test_an_excluded_worker_is_named_in_the_result_and_in_the_report():
     lines = await finish(operator, await operator.plan(options=options(selection=Selection(exclude=("w3",)))))
     assert lines_with(lines, "3 nodes", "1 kubelet")
     assert report_data(operator)["unplanned"] == ["w3"]
-    assert lines_with(markdown_of(stored_report(operator)), "Not upgraded", "w3")
+    assert lines_with(markdown_of(stored_report(operator)), "not upgraded", "w3")
 
 
 @pytest.mark.parametrize(("action", "expected"), [("backup-etcd", []), ("replace-kubelet", ["shop"])])
