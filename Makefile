@@ -117,7 +117,7 @@ lab: dev  ## Create a real 3 + 3 cluster for manual testing (root)
 	@echo "export KUBECONFIG=$$($(LAB) kubeconfig)"
 
 ##@ Long suites
-.PHONY: proof repairs matrix crash-matrix chaos busy lives races waves mutation fuzz
+.PHONY: proof repairs matrix crash-matrix chaos busy lives results races waves mutation fuzz
 
 proof: dev  ## Run all tests that CI leaves out, and print one verdict; ARGS=--help lists the options (root; many hours)
 	$(BIN)/python -m tools.proof $(ARGS)
@@ -142,6 +142,9 @@ busy: dev  ## Simulate 100 harmless and 100 harmful upgrades of messy, busy clus
 lives: dev  ## Simulate an upgrade and a rollback that stop after each step, then 10,000 random cluster life cycles
 	$(BIN)/python -m tests.resilience.stops
 	$(BIN)/python -m tests.resilience.lives
+
+results: dev  ## Let an observer confirm every line of the results of 500 random simulated runs
+	$(BIN)/python -m tests.resilience.results $(ARGS)
 
 races: dev  ## Simulate races for the lock: 8 new runs, 3 takeovers, a suspended client that wakes up; 1,000 of each
 	$(BIN)/python -m tests.resilience.races

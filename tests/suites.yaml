@@ -52,6 +52,9 @@ chaos:
 lives:
   proves: Simulated clusters survive 500 random sequences of upgrades, rollbacks and aborts.
   command: python -m tests.resilience.lives --seeds 500 --first SEED
+results:
+  proves: An observer confirms every line of the results of 200 random simulated clusters, with stops and takeovers.
+  command: python -m tests.resilience.results --seeds 200 --first SEED
 races:
   proves: Only one run holds the lock in 50 simulated races of each kind.
   command: python -m tests.resilience.races --seeds 50 --first SEED

@@ -1,4 +1,4 @@
-"""An observer confirms every line of the results of random runs. `make lives` runs further seeds."""
+"""An observer confirms every line of the results of random runs. `make results` runs further seeds."""
 
 import pytest
 
