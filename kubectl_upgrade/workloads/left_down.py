@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from kubectl_upgrade.model.comparison import Problem
 from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.workloads.health import DAEMON_SET, DEPLOYMENT, POD, STATEFUL_SET, Baseline
-from kubectl_upgrade.workloads.snapshot import Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshot import PODS, Snapshot, State, Subject
 
 # for other kinds, only an operator knows whether a workload without pods wants any
 _WITH_KNOWN_REPLICAS = {DEPLOYMENT, STATEFUL_SET, DAEMON_SET, POD}
@@ -23,7 +23,7 @@ def left_down(before: Snapshot | None, after: Snapshot, baseline: Baseline) -> t
     down = []
     for kind, name in sorted(were_ready - set(after.ready or ())):
         reason = _why_down((kind, name), before or Snapshot(), after)
-        if reason and after.covers((kind, name)) and not is_named(name, baseline.ignored):
+        if reason and PODS not in after.unread and not is_named(name, baseline.ignored):
             down.append(Problem(kind, name, f"has no Ready pod ({reason})", down=True))
     return tuple(down)
 
@@ -32,7 +32,9 @@ def _why_down(subject: Subject, before: Snapshot, after: Snapshot) -> str:
     """For a workload without Ready pods. Empty if it wants none, or if all of its pods are starting."""
     if state := after.states.get(subject):
         is_starting = 0 < state.starting == len(state.unready_on)
-        return "" if is_starting or not state.wanted else state.reason or "no pod has been created"
+        # if its controller may not be listed, pods that nobody deletes show that it wants some
+        wants_pods = state.wanted or (state.unready_on and not after.covers(subject))
+        return "" if is_starting or not wants_pods else state.reason or "no pod has been created"
     # a virtual machine has no number of replicas, but a pod that is not Ready shows that it should run
     if any(workload == subject and key in before.ready_once for key, (workload, _) in after.unready_once.items()):
         return "Running, but no longer Ready"

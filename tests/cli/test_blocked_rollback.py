@@ -7,17 +7,19 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from kubectl_upgrade.simulation.sample import sample
-from tests.cli.test_open_run import FROM, PLAN, kubelets, run
 from tests.support import golden
+from tests.support.commands import kubelets, run
 from tests.support.following.commands import commands_in
 from tests.support.simulated_program import connected_to
+
+FROM = "v1.36.3"
 
 
 @pytest.mark.slow
 def test_the_plan_can_be_reviewed_but_not_applied_and_a_waiver_unblocks_it(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with connected_to(sample(1, 1, FROM, pods_per_worker=1), monkeypatch) as model:
-        run(*PLAN, "-o", "p.yaml")
+        run("plan", "--to", "v1.37.3", "--no-availability-probe", "-o", "p.yaml")
         run("apply", "p.yaml", "--yes")
         model.nodes["cp1"].static_pods["kube-scheduler"].by_hand.append("--v=4")
         blocked = run("rollback", "-o", "rb.yaml", code=4).stderr

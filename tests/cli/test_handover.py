@@ -12,8 +12,8 @@ from kubectl_upgrade.simulation.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world.state import DirectoryState, default_root
 from tests.cli.program import run_program
-from tests.cli.test_open_run import kubelets, run
 from tests.support import golden, harm
+from tests.support.commands import kubelets, run
 from tests.support.simulated_program import connected_to
 
 FROM, PATCH, MINOR = "v1.36.3", "v1.36.4", "v1.37.3"

@@ -17,9 +17,9 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state import default_root
 from kubectl_upgrade.world.stored_runs import stored_runs
-from tests.cli.program import run_program
 from tests.support import golden
 from tests.support.advice import commands_for_a_lost_plan, follow, printed_commands
+from tests.support.commands import kubelets, run
 from tests.support.operator import Operator
 from tests.support.simulated_program import connected_to
 
@@ -27,18 +27,8 @@ FROM, TO = "v1.36.3", "v1.37.3"
 PLAN = ("plan", "--to", TO, "--no-availability-probe")
 
 
-def run(*words, code=0):
-    done = run_program(*words)
-    assert done.returncode == code, done.stderr
-    return done
-
-
 def stdout_of(*words):
     return run(*words).stdout
-
-
-def kubelets(model):
-    return {name: str(node.kubelet.version) for name, node in model.nodes.items()}
 
 
 def first_command(error):

@@ -75,9 +75,11 @@ def test_a_broken_cni_stops_the_run_while_the_workload_still_serves(tmp_path: Pa
         assert ready_replicas(lab, "shop") == 1
 
         lab.run("w1", f"mv {BRIDGE}.off {BRIDGE}")
-        summary = colleague.run(*apply).stderr.splitlines()
-        assert summary[-1].startswith("Upgraded 3 nodes")
-        assert lines_with("\n".join(summary), "redeployed", "Deployment default/canary")
+        summary, _, error = colleague.run(*apply, code=9).stderr.rpartition("\nerror: ")
+        assert summary.splitlines()[-1].startswith("Upgraded 3 nodes")
+        assert lines_with(summary, "redeployed", "Deployment default/canary")
+        assert "default/canary" in error
+        assert "default/shop" not in error
         assert ready_replicas(lab, "shop") == 4
         assert lab.api.ask("GET", BASELINE_PATH)[0] == 404
         assert_upgraded(lab, installed_bundle=True)

@@ -82,11 +82,13 @@ async def test_without_the_earlier_snapshot_the_baseline_says_what_was_ready():
     assert not left_down(None, after, replace(baseline, ignored=frozenset({"shop"})))
 
 
-async def test_what_may_not_be_listed_is_neither_down_nor_recovered():
+async def test_pods_alone_show_an_outage_but_a_missing_permission_proves_neither_that_nor_a_recovery():
     model = small().model
-    App(model, "cart", "w1", space="shop")
+    app = App(model, "cart", "w1", space="shop")
     assert await down_after(model, lambda: model.denied.add("list pods")) == []
+    model.denied.remove("list pods")
     model.denied.update(("list deployments", "list replicasets"))
+    assert await down_after(model, lambda: fail(model, app.pods[0])) == ["shop/cart"]
     assert not_recovered([("Deployment", "shop/cart")], await snapshot_of(model))
 
 
@@ -95,8 +97,12 @@ async def test_a_workload_that_recovers_just_after_the_first_snapshot_is_no_outa
     operator = small(workers=1)
     app = App(operator.model, "cart", "w1", space="shop")
     recover = partial(repair, operator.model, "cart")
-    when_step_ends(operator, "w1", "unmark-node", lambda: break_by_release(app))
-    when_noted(operator, "before the last comparison", lambda: operator.model.later(20, recover))
+
+    def release():
+        break_by_release(app)
+        when_noted(operator, "before the last comparison", lambda: operator.model.later(20, recover))
+
+    when_step_ends(operator, "w1", "unmark-node", release)
     history = await operator.apply(await operator.plan("v1.34.5"))
     assert app.is_rolling_out
     assert not history.left_down

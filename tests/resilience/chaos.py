@@ -173,7 +173,7 @@ async def _finish_apply(scenario: Scenario, apply: Coroutine[Any, Any, History],
     """Returns whether the upgrade is done. Otherwise the error is kept, and the operator waits a while."""
     before = len(scenario.model.landed)
     try:
-        await apply
+        history = await apply
     except ClientKilled:
         scenario.outcome.stops.append("killed")
     except PlanError as error:
@@ -187,6 +187,8 @@ async def _finish_apply(scenario: Scenario, apply: Coroutine[Any, Any, History],
             raise AssertionError(f"a false stop: {error.message}") from error
         scenario.outcome.stops.append(f"{type(error).__name__}: {error.message}")
     else:
+        if history.left_down:
+            raise AssertionError(f"a false outage: {history.left_down}")
         return True
     await asyncio.sleep(scenario.random.choice((0, 30, 300)))
     return False

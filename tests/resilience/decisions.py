@@ -9,6 +9,7 @@ from typing import Any
 
 from kubectl_upgrade.engine.remote.actions import unit_stem
 from kubectl_upgrade.engine.run_state.events import Event, Note, StepEnds
+from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.model.errors import (
     AlreadyDoneError,
@@ -269,6 +270,12 @@ async def _apply(now: Situation, plan: Plan, how: tuple[str, ...]) -> str:
     return outcome
 
 
+def _require_no_outage(history: History) -> None:
+    """No decision and no fault harms an application."""
+    if history.left_down:
+        raise DefectError(f"the run would exit with 9: {history.left_down}")
+
+
 async def _apply_until(now: Situation, plan: Plan, how: tuple[str, ...]) -> str:
     now.plan = plan
     paused = await _insist(now, partial(_pauses, now))
@@ -283,7 +290,7 @@ async def _apply_until(now: Situation, plan: Plan, how: tuple[str, ...]) -> str:
     async def go_on() -> None:
         await _stop_where_it_would(now, until, paused)
         try:
-            await now.operator.go_on(plan)
+            _require_no_outage(await now.operator.go_on(plan))
         except (AlreadyDoneError, PlanError) as error:
             # it was killed when all was done but its last record
             if "already" not in error.message or await unfinished_run(now.model):

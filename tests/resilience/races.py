@@ -54,7 +54,7 @@ def racing_operators(seed: int) -> str:
 async def _apply(racer: Operator, plan: Plan, seed: int) -> UpgradeError | None:
     await asyncio.sleep(Random(seed).random() / 5)  # noqa: S311 - reproducible, no secret
     try:
-        await racer.apply(plan)
+        assert not (await racer.apply(plan)).left_down, "a false outage"
     except UpgradeError as error:
         return error
     return None
@@ -97,7 +97,7 @@ def racing_take_overs(seed: int) -> str:
 async def _take_over(successor: Operator, plan: Plan, run: str, seed: int) -> UpgradeError | None:
     await asyncio.sleep(Random(seed).random() / 5)  # noqa: S311 - reproducible, no secret
     try:
-        await successor.apply(plan, run)
+        assert not (await successor.apply(plan, run)).left_down, "a false outage"
     except UpgradeError as error:
         return error
     return None

@@ -25,7 +25,8 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
     for hop in without_backup(plan):
         text = f"The upgrade to {hop.to} cannot be rolled back, because it does not back up every control plane first"
         yield PlanWarning("no-backup", text)
-    if behind := left_behind(plan):
+    is_blocked = not plan.hops and plan.cluster.from_ != plan.cluster.to
+    if not is_blocked and (behind := left_behind(plan)):
         yield PlanWarning("nodes-left-behind", f"Some nodes do not reach {plan.cluster.to}", some_of(behind, 10))
     deletes_all = any(drain.unmanaged_pods == "delete" for drain in plan.steps_of(DrainNode))
     if deletes_all or plan.consent.pods:

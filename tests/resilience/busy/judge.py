@@ -207,7 +207,7 @@ def faults(truth, exit_code, output, comparison):
 
 
 def _wrong_exit_code(truth, exit_code):
-    if exit_code == SUCCEEDED and truth.down.certain - truth.hidden:
+    if exit_code == SUCCEEDED and truth.down.certain:
         yield "hidden-outage"
     if exit_code == OUTAGE and not (truth.down.certain or truth.down.borderline):
         yield "false-outage"
