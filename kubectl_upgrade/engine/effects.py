@@ -8,6 +8,11 @@ from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, onl
 def effects_of_engine(plan: Plan) -> Effects:
     """The changes to each node and to the API. The end of the run undoes them, except for a campaign's result."""
     yield command("systemd-run --unit=upgrade-cp-* /bin/sh *", "each step's script")
+    yield from only(
+        "while a script suspends something",
+        file("/etc/systemd/system/*upgrade-cp-resume-*.service", "resumes it if the script is killed"),
+        command("systemctl {restart,stop} upgrade-cp-resume-*.service"),
+    )
     yield file("{/var/lib/upgrade-cp/,/run/upgrade-cp-*}", "scripts, records, downloads")
     yield file("{*/.upgrade-cp-*,*.upgrade-cp}", "copies beside a replaced file")
     yield from only("with needrestart", file("/etc/needrestart/conf.d/zz-upgrade-cp.conf*", "exempts those scripts"))

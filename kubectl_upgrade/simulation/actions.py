@@ -259,7 +259,6 @@ UNAVAILABLE = (
 _OPTIONAL = {
     "upload-files": r"[a-z0-9]+|[0-9a-f]{64},[0-9]+,.+|(image|package)=.+",
     "backup-etcd": r"[0-9a-f]{8}|[1-9][0-9]?|all|unwatched",
-    "end-replacement": (one_restart.end_replacement, ("keep|revert",)),
     "fetch-containerd": r"sha256:[0-9a-f]{64}",
     **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",

@@ -161,7 +161,15 @@ async def _finish_earlier(action: Action) -> None:
     async with action.phase("earlier"):
         action.log("an earlier attempt was interrupted")
         if not await _keep_earlier(action):
+            _keep_new_etcd(action.node)
             await _restart(action, list(action.node.static_pods), put_back=True)
+
+
+def _keep_new_etcd(node: Node) -> None:
+    """Recovery does not restore an etcd of another minor version, because the new one may have converted the data."""
+    before, member = node.unfinished, node.static_pods.get("etcd")
+    if before and member and etcd_version(before.manifests["etcd"][0])[:2] != etcd_version(member.manifest_image)[:2]:
+        node.unfinished = replace(before, manifests={**before.manifests, "etcd": member.manifest})
 
 
 async def _keep_earlier(action: Action) -> bool:

@@ -30,7 +30,7 @@ SCENARIO = {
     "alone": True,
 }
 
-SUSPENDED = "/var/lib/upgrade-cp/virtual-ip/suspended"
+SUSPENDED = "/var/lib/upgrade-cp/resume-virtual-ip/suspended"
 
 
 @pytest.fixture(scope="module")

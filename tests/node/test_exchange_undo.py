@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.node.machine import NODE
 
-LIBRARY = NODE / "lib/restart/exchange-undo.sh"
+LIBRARY = NODE / "lib/action/exchange-undo.sh"
 # the exchange has replaced api.yaml and etcd.yaml and added new.yaml; kubelet.yaml was not reached
 EXCHANGED = """
 set -e

@@ -217,11 +217,15 @@ mkdir -p "${{log%/*}}" /var/log/pods/kube-system_kms-cp1_{UID} && touch "$log" /
 trap 'echo plugin exits >>/unit/calls; exit' TERM
 mount --bind "$log" /termination-log && touch /up && while :; do /usr/bin/sleep 0.05; done
 """
+RESUME = "upgrade-cp-resume-kubelet.service"
 
 
 @pytest.mark.parametrize(
     ("before", "calls"),
-    [("v1.35.3", ["restart kubelet"]), ("v1.34.9", ["stop kubelet", "plugin exits", "start kubelet"])],
+    [
+        ("v1.35.3", ["restart kubelet"]),
+        ("v1.34.9", [f"restart {RESUME}", "stop kubelet", "plugin exits", "start kubelet", f"stop {RESUME}"]),
+    ],
 )
 def test_another_static_pod_is_stopped_between_the_kubelets_of_two_minors(kubelet, before, calls):
     kubelet.write("/container", KMS_PLUGIN)

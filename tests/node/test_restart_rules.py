@@ -90,7 +90,9 @@ class ControlPlane:
 def node(overlays, request):
     with overlays.boot(f"restart-{id(request)}", offline=True) as machine:
         machine.must(f"cp -r /srv /bundle && mkdir -p /generated /etc/systemd {KEEP} && touch /calls")
-        machine.program("systemctl", '#!/bin/sh\ncase $1 in stop | start) echo "$*" >>/calls ;; esac')
+        machine.program(
+            "systemctl", '#!/bin/sh\ncase $* in "stop kubelet" | "start kubelet") echo "$*" >>/calls ;; esac'
+        )
         machine.program("kubelet", KUBERNETES.format(version=OLD[1:], removed="--nothing"))
         machine.write("/bundle/actions/apt-install-kubelet.sh", 'echo "install $*" >>/calls')
         machine.write("/bundle/actions/try-control-plane.sh", 'echo "try $*" >>/calls; [ ! -e /trial-fails ]')

@@ -120,7 +120,7 @@ def test_a_daemon_set_is_left_alone(holder: Machine) -> None:
 def test_the_unit_resumes_what_a_dead_action_has_suspended(holder: Machine, state: str, *, waits: bool) -> None:
     holder.must(f"{ACTION}; move_virtual_ip")
     holder.must(f"{state}; {UNIT}")
-    assert (int(holder.must("cat /slept")) >= 300) == waits
+    assert (int(holder.must("cat /slept 2>/dev/null || echo 0")) >= 300) == waits
     assert _runs(holder)
     assert holder.must(LEFT) == ""
 

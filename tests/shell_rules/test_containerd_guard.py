@@ -80,6 +80,7 @@ def test_after_a_boot_containerd_needs_a_restart_only_if_it_already_runs(shell, 
 
 def test_the_guard_stays_until_it_has_succeeded(shell):
     shell.run(REPLACED)
+    shell.programs(sleep="")
     for command, failing in [(BOOT, "sync *"), (BOOT, RELOAD), (WATCH, "sync *"), (WATCH, RELEASE)]:
         done = shell.run(command, failing)
         assert (done.code, done.called[-1]) == (1, failing.split()[0])

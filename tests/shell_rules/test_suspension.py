@@ -53,6 +53,7 @@ def test_the_unit_does_not_recreate_the_directory_of_a_run_that_has_ended(shell)
 
 def test_the_unit_stays_until_it_has_succeeded(shell):
     shell.run(BEGIN)
+    shell.programs(sleep="")
     assert shell.run(WATCH, "systemctl start *").code == 1
     assert "Restart=on-failure" in shell.files(UNITS)[UNIT]
     assert shell.run(WATCH).code == 0

@@ -11,6 +11,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm, ManifestFiles
 from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT, REVERT_REPLACEMENT
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 
@@ -31,7 +32,8 @@ async def end_replacement(run: Run, target: NodeTarget) -> None:
         record = await run_record(run, target)
         if not (isinstance(record, RunRecord) and record.unfinished_replacement):
             raise
-        run.note(error.message)
+        reasons = (Tag.FAILED.text(line.strip()) for line in error.message.splitlines())
+        run.note(f"{target.name}: {next(filter(None, reasons), error.message)}")
         components = sorted(host.manifests.images) if isinstance(host.manifests, ManifestFiles) else []
         run.note(f"{target.name}: restarting {', '.join(['the kubelet', *components])} with the previous files")
         await undo_runner(run, target, host, "revert-replacement")(REVERT_REPLACEMENT)

@@ -93,7 +93,8 @@ ${3:+ExecStartPre=/bin/sh $directory/resume.sh _if_abandoned $1 $2 $3}
 ExecStart=/bin/sh $directory/resume.sh _resume_when_abandoned $1 $2
 IgnoreSIGPIPE=no
 Restart=on-failure
-RestartSec=10
+RestartForceExitStatus=SIGTERM
+RestartSec=1
 UNIT
     flush "$directory"/* "${directory%/*}" "$_system_units/$unit" && _claim_suspension "$1" &&
         ln -s "$_system_units/$unit" "$_enabled_units/" && flush "$_system_units" "$_enabled_units" &&
@@ -119,5 +120,9 @@ _if_abandoned() {
 _resume_when_abandoned() {
     until _is_abandoned "$1"; do sleep 1; done
     info "the action has ended without resuming what it had suspended"
-    "$2" && _remove_resume_unit "$1"
+    if ! ("$2"); then
+        sleep 10 # RestartSec is short, because this unit may be killed together with the action
+        return 1
+    fi
+    _remove_resume_unit "$1"
 }
