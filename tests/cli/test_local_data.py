@@ -255,5 +255,5 @@ def test_a_namespace_covers_pods_that_appear_later(model):
 
 def test_a_patch_upgrade_is_blocked_if_the_new_kubelet_would_reject_a_pod_with_state(model):
     DataApp(model, "StatefulSet", "metrics", ["w1"], {"/prometheus": empty_dir()}, nodeSelector={"removed": "label"})
-    assert lines_with(plan(4, to=PATCH), "BLOCKS", "pod-readmission", "shop/metrics")
-    assert lines_with(plan(0, "--may-lose", "shop/metrics", to=PATCH), "WARN", "pod-readmission")
+    assert lines_with(plan(4, to=PATCH), "BLOCKS", "local-data", "shop/metrics")
+    assert lines_with(plan(0, "--may-lose", "shop/metrics", to=PATCH), "WARN", "local-data", "shop/metrics")
