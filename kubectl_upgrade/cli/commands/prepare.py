@@ -1,6 +1,6 @@
 """`prepare`: download packages and images and test the new version, days before the upgrade."""
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
@@ -75,11 +75,14 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     from kubectl_upgrade.differences.summary import differences_of
     from kubectl_upgrade.engine.handlers.forecast import require_safe_drains
     from kubectl_upgrade.engine.run_state.run import Stop
-    from kubectl_upgrade.operations.prepare import Preparation
+    from kubectl_upgrade.operations.prepare import Preparation, stages_to_prepare
     from kubectl_upgrade.report.differences import diff_lines, notes
 
     stop = Stop(command="prepare")
-    with show_progress(world.clock, plan, progress, verbose=verbose, brief=True, context=world.context) as watch:
+    # the live display counts only the stages that run now, but JSON has the digest of the whole plan
+    hops = tuple(replace(hop, stages=tuple(stages_to_prepare(hop))) for hop in plan.hops[:1])
+    shown = plan if progress is ProgressForm.JSON else replace(plan, hops=hops)
+    with show_progress(world.clock, shown, progress, verbose=verbose, brief=True, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
         with advising_on_new_plan(plan):
             wait_for(world, _perform(preparation), stop)
