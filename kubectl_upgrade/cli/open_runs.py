@@ -1,21 +1,18 @@
-"""Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back.
-
-Once another client has ended the run, its record is closed instead.
-"""
+"""Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back."""
 
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
-from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError, UsageError
+from kubectl_upgrade.model.errors import ApiError, PlanError, UpgradeError, UsageError
 from kubectl_upgrade.model.journal_entry import last_event
 from kubectl_upgrade.model.names import NAMESPACE, REPAIR_RUN_SUFFIX
 
@@ -24,26 +21,6 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.world import KnownRun, State, World
-
-# a command that works without the API, such as `status`, must not wait long only to close a record
-_API_SECONDS = 3
-
-
-async def close_ended_run(world: World) -> None:
-    """Close this machine's record of a run that another client has finished or aborted, and say so."""
-    if not await _unfinished(world.state):
-        return
-    from kubectl_upgrade.engine.remote import ended_elsewhere
-
-    with suppress(TimeoutError, AccessError):
-        await asyncio.wait_for(world.cluster.get(NAMESPACE), _API_SECONDS)
-        notify_closed(await ended_elsewhere.close_ended_run(world))
-
-
-def notify_closed(run: str) -> None:
-    """Say that the record of this run was closed, unless its ID is empty."""
-    if run:
-        notify(f"run {run[:8]} has already ended, so this machine's record of it is now closed")
 
 
 async def check_open_run(world: World, output: Path | None) -> str:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from kubectl_upgrade.cli.open_runs import close_ended_run
+from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import FAILURE_SECONDS, LONGEST_SECONDS, Silence

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.open_runs import close_ended_run
+from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.findings import result_data
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.suggested import complete_in_data, remember

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.open_runs import close_ended_run
+from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS
