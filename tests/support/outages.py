@@ -66,7 +66,6 @@ def add_virtual_machine(model, name, node, *, restart_seconds=20):
     def start():
         owner, launcher = ("kubevirt.io/v1", "VirtualMachineInstance"), f"virt-launcher-{name}-{len(pods)}"
         pods.append(add_replica(model, name, launcher, node, owner=owner, restartPolicy="Never", **pinned(node)))
-        pods[-1]["metadata"]["creationTimestamp"] = timestamp(model)
         set_ready(model, pods[-1], ready=True)
 
     async def control():

@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from datetime import timedelta
 
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import JOBS, PODS, STATEFUL_SETS, VOLUMES
@@ -79,6 +80,8 @@ def add_pod(model, name, node, *, owner=None, seconds=None, **spec):
     owner = owner and {"apiVersion": owner[0], "kind": owner[1], "metadata": {"name": name}}
     pod = objects.pod(name, "shop", f"example.org/{name}:1", labels={"k8s-app": name}, owner=owner, node=node)
     pod["spec"] |= spec
+    if model.now:  # those that a test begins with are older than the simulation
+        pod["metadata"]["creationTimestamp"] = f"{model.epoch + timedelta(seconds=model.now):%Y-%m-%dT%H:%M:%SZ}"
     objects.set_running(model.store.add(PODS, pod), running=True)
     succeed_after(model, pod, seconds)
     return pod
