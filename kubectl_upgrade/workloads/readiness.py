@@ -11,7 +11,7 @@ from itertools import pairwise
 from math import inf
 
 from kubectl_upgrade.model.downtime import Downtime, Span
-from kubectl_upgrade.workloads.health import POD, STATEFUL_SET, Baseline, Health, Owner, Replica, Workload
+from kubectl_upgrade.workloads.health import ADD_ONS, POD, STATEFUL_SET, Baseline, Health, Owner, Replica, Workload
 from kubectl_upgrade.world import Clock
 
 # the API rounds its timestamps down to seconds
@@ -65,7 +65,7 @@ class _Timeline:
     def may_be_rollout(self, live: Sequence[Replica]) -> bool:
         """Whether these pods may have started while the old ones still served."""
         is_new = not {replica.revision for replica in live} <= self.revisions
-        return is_new and any(replica.serving and replica.workload.kind != STATEFUL_SET for replica in live)
+        return is_new and any(replica.serving and _may_surge(replica.workload) for replica in live)
 
     def back_at(self, ready_at: float, created: float) -> float:
         """Correct the time at which a pod has become Ready, so that imprecise clocks neither hide nor invent a gap."""
@@ -274,6 +274,11 @@ class Readiness:
 
     def _now(self) -> float:
         return self.clock.now().timestamp()
+
+
+def _may_surge(workload: Workload) -> bool:
+    """kube-proxy, like a StatefulSet, gets its new pod only when the old one is gone."""
+    return workload.kind != STATEFUL_SET and not (workload.is_per_node and workload in ADD_ONS)
 
 
 def _is_ongoing(outages: Sequence[Span]) -> bool:

@@ -42,6 +42,7 @@ from tests.support.output import lines_with
 from tests.support.workloads import add_job, add_pod, add_stateful_set, pinned, succeed_after
 
 PATCH = "v1.34.5"
+ADD_ONS = ("kube-system/coredns", "kube-system/kube-proxy")
 WORKFLOW, RUNNER = ("argoproj.io/v1alpha1", "Workflow"), ("actions.github.com/v1alpha1", "EphemeralRunner")
 # for each period: a drain polls every second, and timestamps are rounded down to seconds
 TOLERANCE = 2.25
@@ -63,7 +64,6 @@ def site(workers=2):
 def assert_agrees(operator, measured, *names):
     """Check that exactly these workloads were down, and that the run says for how long."""
     measured = {name.replace("kube-dns", "coredns"): seconds for name, seconds in measured.items()}
-    measured.pop("kube-system/kube-proxy", None)  # its rules stay in the kernel while its pod is replaced
     assert sorted(measured) == sorted(names)
     assert sorted(reported_outages(operator)) == sorted(names)
     for workload in report_data(operator)["downtime"]:
@@ -96,7 +96,7 @@ async def test_a_pinned_and_a_moved_replica_are_in_the_summary_and_in_every_repo
 async def test_a_single_node_whose_api_is_unavailable_during_the_outage():
     operator = site(workers=0)
     measured, _ = await upgrade(operator)
-    assert_agrees(operator, measured, "shop/db", "shop/solo", "shop/cart", "kube-system/coredns")
+    assert_agrees(operator, measured, "shop/db", "shop/solo", "shop/cart", *ADD_ONS)
 
 
 async def test_a_run_without_an_outage_names_none():
@@ -306,9 +306,7 @@ async def test_a_daemon_set_is_down_while_its_only_node_reboots():
     (agent,) = pods_of(model, "log-agent")
     when_step_begins(operator, "cp1", "reboot-node", lambda: lose_readiness(model, agent, 50))
     measured, _ = await upgrade(operator, "", maintenance=Maintenance(reboot="always"))
-    assert_agrees(
-        operator, measured, "shop/db", "shop/solo", "shop/cart", "kube-system/coredns", "monitoring/log-agent"
-    )
+    assert_agrees(operator, measured, "shop/db", "shop/solo", "shop/cart", *ADD_ONS, "monitoring/log-agent")
 
 
 async def test_a_failed_run_names_what_is_still_down_and_the_next_apply_ends_that_outage():

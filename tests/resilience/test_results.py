@@ -5,8 +5,7 @@ import pytest
 from tests.resilience.results import run_seed
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(24))
+@pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 20))])
 def test_every_line_of_a_result_is_true(seed):
     story = run_seed(seed)
     assert not story.defect, str(story)

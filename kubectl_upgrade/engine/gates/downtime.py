@@ -12,6 +12,7 @@ from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.downtime import Downtime, Span, as_stored
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads.health import Baseline, Workload
 from kubectl_upgrade.workloads.readiness import Readiness
 
@@ -54,11 +55,21 @@ async def note_kubelet_restart(call: StepCall[Step]) -> None:
         run.health.readiness.kubelet_restarts[call.target.name] = at.timestamp()
 
 
-async def look_at_outages(run: Run) -> None:
-    """Before an early exit, find out whether the workloads that were down are back, and tell other machines."""
+async def share_drain_outages(call: StepCall[DrainNode]) -> None:
+    """They may be over by the time that another client takes over, and not all pods show that afterwards."""
+    await baseline_store.share_outages(call.run)
+
+
+async def update_outages(run: Run) -> None:
+    """Find out whether the workloads that were down are back, and tell other machines."""
     if run.health.readiness:
-        with suppress(UpgradeError, TimeoutError):
-            async with asyncio.timeout(_LAST_LOOK_SECONDS):
-                if down := run.health.readiness.down:
-                    await run.health.pods_of(down)
-                await baseline_store.share_outages(run)
+        if down := run.health.readiness.down:
+            await run.health.pods_of(down)
+        await baseline_store.share_outages(run)
+
+
+async def look_at_outages(run: Run) -> None:
+    """The same before an early exit, which must neither wait nor fail."""
+    with suppress(UpgradeError, TimeoutError):
+        async with asyncio.timeout(_LAST_LOOK_SECONDS):
+            await update_outages(run)

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
 from kubectl_upgrade.engine.gates.changed_images import record_changed_images
-from kubectl_upgrade.engine.gates.downtime import follow_readiness
+from kubectl_upgrade.engine.gates.downtime import follow_readiness, update_outages
 from kubectl_upgrade.engine.gates.kubelet_access import ignored_kubelet_access
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
@@ -48,6 +48,7 @@ async def record_comparison(
             break
         run.notify_once("waiting for pods to become Ready before the last comparison")
         await clock.sleep(_PAUSE_SECONDS)
+    await run.api(lambda: update_outages(run))
     await record_changed_images(run)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
     # the operator has accepted these, so they come last

@@ -8,7 +8,7 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
-from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart
+from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart, share_drain_outages
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
@@ -93,7 +93,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(DrainNode, around=returning_to_service),
     Handling(DrainNode, before=require_scheduler),
     Handling(DrainNode, before=take_pull_baseline),
-    Handling(DrainNode, before=confirm_images, around=turn_to_drain),
+    Handling(DrainNode, before=confirm_images, around=turn_to_drain, after=share_drain_outages),
     Handling(UncordonNode, after=end_turn),
     Handling(Step, before=wait_for_pressure_to_end, after=note_kubelet_restart),
     Handling(RebootStep, before=announce_own_reboot),

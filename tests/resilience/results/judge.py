@@ -17,8 +17,8 @@ _VERBS = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Main
 # what the story's applications keep in an emptyDir
 _STATE, _SCRATCH = "shop/history", "shop/renderer"
 _VIRTUAL_MACHINES = {"shop/billing", "shop/legacy"}
-# A pod without a controller is lost, not down. kube-proxy's rules stay in the kernel while kubeadm replaces its pod.
-_NO_OUTAGE = {"shop/debug", "kube-system/kube-proxy"}
+# without a controller, so it is lost and not down
+_BARE_POD = "shop/debug"
 _RULES = []
 
 
@@ -66,10 +66,11 @@ class Judge:
         self._said, self._report = {}, {}
 
     def note_apply(self, operator, began, *, killed=False):
+        self.observer.look()
         self._applies.append((operator, self._model.now - began, killed))
         if self._model.now - began > _PREFLIGHT_SECONDS:
             self._worked_until = self._model.now
-        if self.observer.has_begun:
+        if self.observer.has_begun or self.observer.has_labelled:
             self._changers.add(operator)
 
     @property
@@ -92,7 +93,7 @@ class Judge:
         lines = [line for line in text.splitlines() if line]
         self._confirm([part for line in lines for part in ([line] if line[0] == " " else _sentences(line))], report)
         seen = self.observer
-        self._require_all("outages", set(seen.outages) - (_NO_OUTAGE - self._said.get("outages", set())))
+        self._require_all("outages", set(seen.outages) - {_BARE_POD})
         self._require_all("worse", self._worse)
         self._require_all("backups", set(seen.new_backups))
         self._require_all("left behind", self._older_kubelets(report["cluster"]["to"]))
@@ -125,7 +126,7 @@ class Judge:
         if status.ours or not self._applies[-1][2]:
             _require_equal("finished nodes:", status.answer.nodes_done, report["nodes"]["done"])
         _require((status.answer.nodes_done or 0) <= len(seen.changed_nodes), lines[1], seen.changed_nodes)
-        down = {name: since for name, since in seen.down.items() if name != "shop/debug"}
+        down = {name: since for name, since in seen.down.items() if name != _BARE_POD}
         _require_equal("down now:", {entry.name for entry in status.down or ()}, set(down))
         for entry in status.down or ():
             since = (datetime.fromisoformat(entry.since) - self._model.epoch).total_seconds()

@@ -44,6 +44,7 @@ class Observer:
         """`namespace/name` of a pod that has restarted or vanished without a drain → its node, and which of the two"""
         self.changed_with_kubelet = set()
         """those of them that have changed under the new kubelet, while the node still had the run's label"""
+        self.has_labelled = False
         self.api_outages = []
         self._software = {name: _software(node) for name, node in model.nodes.items()}
         self._kubelets = {name: node.kubelet.version for name, node in model.nodes.items()}
@@ -100,6 +101,7 @@ class Observer:
         objects = {name: model.node_object(node) for name, node in model.nodes.items()}
         cordoned = {name for name, obj in objects.items() if obj["spec"].get("unschedulable")}
         self.cordoned |= cordoned
+        self.has_labelled |= any(RUN_LABEL in obj["metadata"]["labels"] for obj in objects.values())
         self._has_recorded |= any(RECORD_ANNOTATION in obj["metadata"]["annotations"] for obj in objects.values())
         for name, node in model.nodes.items():
             if node.kubelet.version != self._kubelets[name] and name not in cordoned:
