@@ -12,6 +12,8 @@ _FINDS_RUNNING_CONTAINER = {34: 7, 35: 4}
 
 def readmit_pods(cluster: ModelCluster, node: Node) -> None:
     """Node affinity, taints and capacity are not simulated."""
+    if node.name not in cluster.nodes:
+        return  # it has left the cluster
     node_object = cluster.node_object(node)
     for pod in list(cluster.store.pods_on(node.name)):
         metadata = pod["metadata"]
