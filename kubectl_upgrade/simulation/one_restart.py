@@ -69,7 +69,7 @@ async def replace_etcd(action: Action, tag: str) -> None:
     await _finish_earlier(action)
     member = action.node.static_pods["etcd"]
     if etcd_version(member.manifest_image) <= etcd_version(tag):
-        await _exchange(action, {"etcd": _with_tag(member.manifest, tag)}, None)
+        await _exchange(action, {"etcd": _with_tag(member.manifest, tag)}, None, certificates=False)
 
 
 async def replace_kubelet(action: Action, version: str) -> None:
@@ -109,7 +109,7 @@ async def restore_control_plane(action: Action, backup: str, version: str, famil
     write_config(action.cluster, node, saved.kubelet_settings)
     node.kubelet.fail_cgroup_v1 = saved.configuration.fail_cgroup_v1
     node.kubelet.kubeadm_flags = list(saved.kubeadm_flags)
-    await _exchange(action, manifests, saved.version)
+    await _exchange(action, manifests, saved.version, certificates=False)
     _restore_edits(action, backup)
     name_runtime(action, saved.version)
     await install_kubelet(action, saved.version.bare, "back")
@@ -117,7 +117,7 @@ async def restore_control_plane(action: Action, backup: str, version: str, famil
 
 async def restore_manifests(action: Action, backup: str, version: str, *pins: str) -> None:
     """Start the static pods that a backup holds. The kubelet stays."""
-    await _exchange(action, await _saved_manifests(action, backup, version, pins), None)
+    await _exchange(action, await _saved_manifests(action, backup, version, pins), None, certificates=False)
     _restore_edits(action, backup)
     name_runtime(action, Version.parse(version))
 

@@ -20,11 +20,14 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.world.journal import read_entries
 from tests.compatibility.samples import RELEASES
+from tests.repair.model import Cluster
+from tests.repair.world import Site
 from tests.support import golden
 from tests.support.html import Seen
 from tests.support.operator import Operator
 from tests.support.outages import report_data, stored_report
 from tests.support.renewal import AT, RECONFIGURE, planned, with_new_settings
+from tests.support.rollback import rollback_plan, upgraded
 
 QUICK = Options(availability_probe=False)
 NAME = "api.example.org"
@@ -112,6 +115,24 @@ async def test_after_a_takeover_no_certificate_is_called_unchanged():
     golden.check(sections, "Other clients")
     assert "not renewed" not in str(sections)
     assert_versions_are_true(second, before)
+
+
+@pytest.mark.slow
+async def test_a_rollback_names_the_versions_that_it_has_restored():
+    operator, _, _ = await upgraded(1, 1)
+    before = running_versions(operator.model)
+    await operator.apply(await rollback_plan(operator))
+    assert_versions_are_true(operator, before)
+    golden.check(change_sections(stored_report(operator)))
+
+
+async def test_a_repair_names_the_certificates_that_it_has_renewed():
+    site = Site(Cluster(workers=1).change("cp1 cp2 cp3 w1", expired=True))
+    await site.apply(await site.plan())
+    ((run,),) = site.folder.runs.values()
+    report = run_report_of(run.run, [*map(json.loads, run.entries)])
+    assert [node.node for node in report.certificates if node.renewed and node.complete] == ["cp1", "cp2", "cp3", "w1"]
+    golden.check([change_sections(report), impact_sections(report)])
 
 
 async def test_maintenance_names_packages_kernels_and_reboots():
