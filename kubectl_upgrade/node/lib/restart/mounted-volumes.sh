@@ -62,7 +62,8 @@ _continue_kubelet() {
     local authorized=yes
     retry_for_exactly "$(($1 - $(seconds_since_boot)))" 0.2 _kubelet_may_continue "$1" || authorized=
     _signal_kubelet CONT
-    [ -n "$authorized" ] || warn "the API server did not let the new kubelet read the volumes of running pods in time, so it may unmount them"
+    [ -n "$authorized" ] ||
+        warn "the API server did not let the new kubelet read the volumes of running pods in time, so it may unmount them"
 }
 
 # Call right after the kubelet has started. An API server needs more than a second from its own start to its first response.
