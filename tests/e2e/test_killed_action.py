@@ -53,13 +53,13 @@ def planned(operator, *flags):
 def start_and_kill_client(operator, plan, action):
     """Kill the client as soon as it has started this action."""
     client = operator.start("apply", str(plan), "--yes")
-    started = f"pgrep -f 'actions/[{action[0]}]{action[1:]}.sh' || true"
+    started = f"grep -s '^action {action} ' /var/lib/upgrade-cp/units/*/start || true"
 
     def missing():
         assert client.poll() is None, client.communicate()[1]
         return "" if operator.lab.run("cp1", started).out else "it has not started"
 
-    until(action, 1800, missing, every=0.3)
+    until(action, 1800, missing, every=0.5)
     client.kill()
     client.communicate()
 
@@ -92,7 +92,7 @@ def unready_since(lab, began):
 
 def test_abort_restarts_nothing_that_is_healthy(lab, operator):
     etcd_before = etcd_version(lab)
-    start_and_kill_client(operator, planned(operator), "replace-etcd")
+    start_and_kill_client(operator, planned(operator, "--no-trial"), "replace-etcd")
     kill_in_pause(lab)
     await_resumed(lab)
     processes = lab.run("cp1", "pgrep -x 'kubelet|etcd|kube-apiserver'").out
@@ -107,7 +107,7 @@ def test_abort_restarts_nothing_that_is_healthy(lab, operator):
 
 
 def test_abort_announces_a_revert_and_waits_for_it(lab, operator):
-    start_and_kill_client(operator, planned(operator, "--no-drain"), "replace-control-plane")
+    start_and_kill_client(operator, planned(operator, "--no-drain", "--no-trial"), "replace-control-plane")
     kill_in_pause(lab, BREAK_SCHEDULER)
     until("the API", 300, lambda: "" if lab.api.ask("GET", "/readyz")[0] == 200 else "it is not ready")
     assert lab.api.get("/version")["gitVersion"] == NEW
