@@ -233,7 +233,8 @@ class CheckContext:
         """The nodes that the plan's steps or its rollouts will drain, in that order."""
         spared = self.left_out | self.machine_nodes | self.undrained
         chosen = [node for node in nodes if node.name not in spared]
-        due = nodes_to_drain(chosen, None if self.drains_all else self.target) if self.drains else ()
+        has_due = self.drains and (self.drains_all or not self.same_version)
+        due = nodes_to_drain(chosen, None if self.drains_all else self.target) if has_due else ()
         names = self.also_drained.union(node.name for node in due)
         own = (node for node in nodes_to_drain(chosen, None) if node.name in names)
         return (*own, *(node for node in nodes if node.name in self.replaced))

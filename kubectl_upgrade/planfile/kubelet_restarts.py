@@ -35,7 +35,8 @@ def restarts_under_pods(stage: Stage) -> tuple[Step, ...]:
 
 def drained_within_minor(plan: Plan) -> frozenset[str]:
     """The nodes that the plan drains although their kubelets keep their minor version."""
-    staying = {name for name, kubelet in _kubelets(plan).items() if not needs_drain(kubelet, plan.cluster.to)}
+    kubelets, keeps_all = _kubelets(plan).items(), plan.is_maintenance
+    staying = {name for name, kubelet in kubelets if keeps_all or not needs_drain(kubelet, plan.cluster.to)}
     drained = (target.name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for target in targets)
     return frozenset(staying.intersection(drained))
 
