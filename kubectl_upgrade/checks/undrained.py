@@ -11,7 +11,7 @@ from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRe
 from kubectl_upgrade.model.nodes import NodeObject, needs_drain
 from kubectl_upgrade.model.system import System
 from kubectl_upgrade.model.text import natural_sort_key, several, some_of
-from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.rules import hazards_between, may_skip_drain, rules_for
 from kubectl_upgrade.rules.rule_types import Hazard
@@ -146,16 +146,16 @@ def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     (https://github.com/kubernetes/kubernetes/issues/83612). Pressure comes and goes, so that is only a warning.
     `apply` waits for it to end just before the restart, except in a rollback.
     """
-    for what, _, pods in _rejections(facts, context.averted_restarts):
+    for what, _, pods in rejections(facts.kept_pods, context.averted_restarts):
         if evictable := [pod for pod in pods if pod.is_evictable]:
             yield _finding(evictable, Level.INFO, f"drained before the kubelet restarts, because {what}")
     under_pods = context.restarts_under_pods
-    for what, _, pods in _rejections(facts, {**under_pods, **context.averted_restarts}):
+    for what, _, pods in rejections(facts.kept_pods, {**under_pods, **context.averted_restarts}):
         if daemons := [pod for pod in pods if not pod.is_evictable]:
             yield _finding(
                 daemons, Level.WARN, what, "check these pods of DaemonSets afterwards, and delete broken ones"
             )
-    for what, fix, pods in _rejections(facts, under_pods):
+    for what, fix, pods in rejections(facts.kept_pods, under_pods):
         if evictable := [pod for pod in pods if pod.is_evictable]:
             drain = "plan without --no-drain" if context.undrained else "create a new plan, which drains the node"
             finding = _finding(evictable, Level.BLOCKER, what, f"{drain}; or {fix}")
@@ -165,18 +165,19 @@ def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def rejecting_nodes(facts: Facts, restarts: KubeletRestarts) -> frozenset[str]:
     """The nodes on which one of these restarts would fail a pod that a drain can move."""
-    return frozenset(pod.node for _, _, pods in _rejections(facts, restarts) for pod in pods if pod.is_evictable)
+    reasons = rejections(facts.kept_pods, restarts)
+    return frozenset(pod.node for _, _, pods in reasons for pod in pods if pod.is_evictable)
 
 
-def _rejections(facts: Facts, restarts: KubeletRestarts) -> Iterator[tuple[str, str, list[KeptPod]]]:
+def rejections(kept: Maybe[Sequence[KeptPod]], restarts: KubeletRestarts) -> Iterator[tuple[str, str, list[KeptPod]]]:
     """Each reason why these restarts may fail pods, with its fix and those pods."""
-    if not facts.kept_pods or isinstance(facts.kept_pods, Unknown):
+    if not kept or isinstance(kept, Unknown):
         return
     for trait, (what, fix) in _REJECTIONS.items():
-        yield what, fix, [pod for pod in facts.kept_pods if trait in pod.traits and pod.node in restarts]
+        yield what, fix, [pod for pod in kept if trait in pod.traits and pod.node in restarts]
     for hazard, nodes in _hazards(restarts).items():
         if hazard.pods in _REJECTED_BY_SOME_RELEASES:
-            pods = [pod for pod in facts.kept_pods if hazard.pods in pod.traits and pod.node in nodes]
+            pods = [pod for pod in kept if hazard.pods in pod.traits and pod.node in nodes]
             yield hazard.what, f"{hazard.fix}; {hazard.source}", pods
 
 

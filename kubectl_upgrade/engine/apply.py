@@ -8,6 +8,7 @@ A *takeover* continues a run without its journal. A *campaign* is a run that a s
 from contextlib import suppress
 from dataclasses import replace
 
+from kubectl_upgrade.checks.undrained import pod_readmission
 from kubectl_upgrade.engine.availability import measure_availability
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, result_of
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
@@ -141,6 +142,7 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await fence_control_planes(run)
         examined = await _examine_under_lock(run, ready)
         run.clocks_ahead = examined.clocks_ahead
+        run.has_readmission_findings = _has_readmission_findings(run, examined)
         await _adopt(run, examined)
         if not taking_over:
             await fence_control_planes(run)
@@ -171,6 +173,12 @@ async def _examine_under_lock(run: Run, ready: ReadyPlan) -> Examined:
     if ready.examined and ready.lock_watch and ready.lock_watch.rules_out_other_runs(run.world.clock.now()):
         return ready.examined
     return await examine(run.world, run.plan, run.history)
+
+
+def _has_readmission_findings(run: Run, examined: Examined) -> bool:
+    results = {entry.result for entry in run.plan.preflight if entry.check == pod_readmission.name}
+    results |= {entry.result for entry in examined.check_results if entry.check == pod_readmission.name}
+    return bool(results - {"pass"})
 
 
 async def _adopt(run: Run, examined: Examined) -> None:

@@ -23,19 +23,24 @@ _MEMORY_PRESSURE = Taint("node.kubernetes.io/memory-pressure", "NoSchedule")
 
 
 async def ask_for_kept_pods(world: World, facts: Facts, names: Collection[str], undrained: Collection[str]) -> Facts:
-    """Add the pods of these nodes to the facts. Nodes whose pods use NVIDIA's GPUs are asked how they got them."""
+    """Add the pods of these nodes to the facts."""
     nodes = [node for node in facts.nodes if node.name in names]
     pods = await read_kept_pods(world.cluster, nodes, undrained)
     if isinstance(pods, Unknown):
         return replace(facts, kept_pods=pods)
-    with_gpus = {pod.node for pod in pods if "nvidia-gpu" in pod.traits}
     probes_workers = any(node.name in facts.hosts for node in facts.workers)
-    asked = [node for node in nodes if node.name in with_gpus and (node.control_plane or probes_workers)]
-    hosts = await probe_nodes(world, asked, ("gpu-access",))
-    return replace(facts, kept_pods=tuple(_with_gpu_access(pod, hosts.get(pod.node)) for pod in pods))
+    askable = [node for node in nodes if node.control_plane or probes_workers]
+    return replace(facts, kept_pods=await with_gpu_access(world, pods, askable))
 
 
-def _with_gpu_access(pod: KeptPod, host: Maybe[HostFacts] | None) -> KeptPod:
+async def with_gpu_access(world: World, pods: Sequence[KeptPod], nodes: Sequence[NodeObject]) -> tuple[KeptPod, ...]:
+    """Ask those of these nodes whose pods use NVIDIA's GPUs how the pods got them."""
+    with_gpus = {pod.node for pod in pods if "nvidia-gpu" in pod.traits}
+    hosts = await probe_nodes(world, [node for node in nodes if node.name in with_gpus], ("gpu-access",))
+    return tuple(_with_answer(pod, hosts.get(pod.node)) for pod in pods)
+
+
+def _with_answer(pod: KeptPod, host: Maybe[HostFacts] | None) -> KeptPod:
     """The trait `nvidia-gpu` stays only if the node has not answered."""
     if not isinstance(host, HostFacts) or isinstance(host.gpu_access, Unknown):
         return pod

@@ -75,10 +75,12 @@ async def test_pressure_that_begins_after_the_plan_and_ends_in_time_only_delays_
 async def test_a_stop_request_ends_the_wait():
     operator = Operator(model := sample(1, 1, FROM))
     set_pressure(model, "w1", "DiskPressure")
-    when_noted(operator, WAITING, lambda: operator.stop.ask("interrupted"))
+    announced = []
+    when_noted(operator, WAITING, lambda: announced.append(operator.stop.interrupt()))
     with pytest.raises(StoppedError):
         await operator.apply(await operator.plan(PATCH))
     assert versions(model)["w1"] == FROM
+    assert "has begun" not in announced[0]
 
 
 @pytest.mark.parametrize(

@@ -2,23 +2,27 @@
 
 from collections import Counter
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
-from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.versions import RequestedVersion
+from kubectl_upgrade.engine.preflight.examine import examine
+from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
+from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.kubelet_restarts import kubelet_restarts
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.simulation import identity
+from kubectl_upgrade.simulation.node import new_node
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from tests.support.health_gate import pods_of
 from tests.support.no_drain import NO_DRAIN, waiving
-from tests.support.operator import Operator, leftovers
+from tests.support.operator import Operator, assert_upgraded, leftovers, when_stage_begins, when_step_ends
 from tests.support.renewal import RECONFIGURE, with_kubelet_setting
 from tests.support.workloads import add_pod, add_stateful_set, findings_in, was_evicted
 
@@ -111,6 +115,30 @@ async def test_the_checks_and_the_forecast_cover_that_drain_and_no_other():
     assert plan.steps_of(ForecastDrains)
 
 
+def with_older_worker():
+    """The worker `old` is a minor version behind."""
+    model = with_kubelet_setting("maxPods: 200", FROM)
+    older = Version.parse("v1.35.4")
+    model.add_node(new_node(model.seed, "old", "10.0.9.9", older, older), identity.uid(model.seed, "node", "old"))
+    return model
+
+
+@pytest.mark.parametrize("options", [RENEW, RECONFIGURE], ids=["renewal", "reconfiguration"])
+async def test_an_older_worker_that_is_not_drained_does_not_block_apply(options):
+    operator = Operator(model := with_older_worker())
+    with_stranded_pod(model, "cp1")
+    add_pod(model, "bystander", "old")
+    plan = await operator.plan(FROM, options)
+    assert drained(plan) == ["cp1"]
+    await examine(operator.world(), plan)
+
+
+async def test_the_checks_cover_the_drain_of_an_older_worker_in_a_reconfiguration():
+    add_pod(model := with_older_worker(), "archive", "old", nodeSelector={"disk": "ssd"})
+    plan = await Operator(model).plan(FROM, RECONFIGURE)
+    assert (drained(plan), results(plan, "unmanaged-pods")) == (["old"], ["blocker"])
+
+
 @pytest.mark.parametrize("options", [NO_DRAIN, replace(RECONFIGURE, drain=False, waivers=NO_DRAIN.waivers)])
 async def test_no_drain_blocks(options):
     model = with_kubelet_setting("maxPods: 200", FROM)
@@ -147,6 +175,43 @@ async def test_a_pod_that_is_newer_than_the_plan_blocks_until_it_is_planned_agai
         await operator.apply(plan)
     await operator.apply(await operator.plan(PATCH))
     assert not has_failed(pod)
+
+
+@pytest.mark.parametrize(
+    ("node", "add"),
+    [
+        pytest.param("w1", with_stranded_pod, id="worker"),
+        pytest.param("cp2", with_stranded_pod, id="control plane", marks=pytest.mark.slow),
+        pytest.param("w1", partial(with_device, resource="nvidia.com/gpu"), id="GPU", marks=pytest.mark.slow),
+    ],
+)
+async def test_a_resumed_run_leaves_the_kubelet_of_a_new_pod_alone_until_it_is_gone(node, add):
+    operator = Operator(model := sample(3 if node == "cp2" else 1, 2, FROM))
+    plan = await operator.plan(PATCH)
+    when_step_ends(operator, "cp1", "unmark-node", lambda: operator.stop.ask("interrupted"))
+    with pytest.raises(StoppedError):
+        await operator.apply(plan)
+    pod = add(model, node)
+    with pytest.raises(StepError, match=pod["metadata"]["name"]):
+        await operator.apply(plan)
+    assert (has_failed(pod), str(model.nodes[node].kubelet.version)) == (False, FROM)
+    assert str(model.nodes["w2"].kubelet.version) == (PATCH if node == "w1" else FROM)
+
+    pod["spec"].pop("nodeSelector", None)
+    pod["spec"]["containers"][0].pop("resources", None)
+    await operator.apply(plan)
+    assert_upgraded(model, PATCH)
+
+
+@pytest.mark.slow
+async def test_a_waiver_does_not_cover_a_pod_that_arrives_during_the_run():
+    operator, arrived = Operator(model := sample(1, 2, FROM)), []
+    accepted = with_stranded_pod(model, "w1")
+    plan = await operator.plan(PATCH, replace(waiving("pod-readmission"), drain=True))
+    when_stage_begins(operator, "workers", lambda: arrived.append(with_stranded_pod(model, "w2")))
+    with pytest.raises(StepError, match="shop/archive-w2-0"):
+        await operator.apply(plan)
+    assert [has_failed(pod) for pod in (accepted, *arrived)] == [True, False]
 
 
 @pytest.mark.slow

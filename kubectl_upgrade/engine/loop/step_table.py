@@ -12,9 +12,9 @@ from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart, share_dr
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
 from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
-from kubectl_upgrade.engine.gates.node_pressure import wait_for_pressure_to_end
 from kubectl_upgrade.engine.gates.node_records import recorded_taints
 from kubectl_upgrade.engine.gates.overrun import reporting_overrun
+from kubectl_upgrade.engine.gates.readmission import require_readmission
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
 from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.handlers.backups import fetch_backups
@@ -95,7 +95,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling(DrainNode, before=take_pull_baseline),
     Handling(DrainNode, before=confirm_images, around=turn_to_drain, after=share_drain_outages),
     Handling(UncordonNode, after=end_turn),
-    Handling(Step, before=wait_for_pressure_to_end, after=note_kubelet_restart),
+    Handling(Step, before=require_readmission, after=note_kubelet_restart),
     Handling(RebootStep, before=announce_own_reboot),
     Handling(WaitMachine, after=require_health_after_boot),
     Handling(WaitMachine, after=require_pull_after_boot),

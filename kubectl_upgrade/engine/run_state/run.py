@@ -153,6 +153,8 @@ class Run:
     """systemd units whose failure this apply has reported"""
     clocks_ahead: Mapping[str, float] = field(default_factory=dict)
     """as in Examined"""
+    has_readmission_findings: bool = False
+    """pod-readmission has named pods in the plan or in this apply, so it is repeated before each kubelet's restart"""
     machines: Mapping[str, Machine] = field(init=False)
     """the plan's nodes by name"""
     health: HealthReader = field(init=False)
