@@ -33,6 +33,11 @@ class Excuse:
     """such as `Deployment shop/web` or `Node w1`"""
     evidence: str
 
+    @classmethod
+    def of(cls, stored: StoredExcuse) -> Excuse:
+        """From the form that the journal stores."""
+        return cls(Kind(stored["kind"]), stored["subject"], stored["evidence"])
+
     def as_stored(self) -> StoredExcuse:
         """The form that the journal stores."""
         return {"kind": self.kind, "subject": self.subject, "evidence": self.evidence}

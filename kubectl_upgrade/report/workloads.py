@@ -42,7 +42,7 @@ def gate_excuses(health: journal_event.Health | None) -> list[Excuse]:
         return []
     released = (text.removesuffix(")").rpartition(" (") for text in health.not_healthy)
     return [
-        *(Excuse(Kind(excuse["kind"]), excuse["subject"], excuse["evidence"]) for excuse in health.excuses),
+        *map(Excuse.of, health.excuses),
         *(Excuse(_RELEASED_REASONS.get(why, Kind.NOT_COMPARED), subject, why) for subject, _, why in released),
     ]
 

@@ -10,6 +10,7 @@ from kubectl_upgrade.engine.campaigns.campaign_results import MAX_LISTED
 from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.workloads.health import Baseline
 from kubectl_upgrade.workloads.left_down import left_down, not_recovered
 from kubectl_upgrade.workloads.read_health import HealthReader
@@ -144,3 +145,19 @@ async def test_a_client_that_only_releases_the_lock_still_exits_with_9():
     assert await job.apply(await job.approval()) == KILLED
     await asyncio.sleep(60)
     assert [await job.apply(), await job.apply()] == [9, 9]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("meanwhile", ["nothing", "recovery", "ignored"])
+async def test_an_apply_that_finishes_the_cleanup_looks_at_the_outage_again(meanwhile):
+    operator = small(workers=1)
+    app = App(operator.model, "cart", "w1", space="shop")
+    when_step_ends(operator, "w1", "unmark-node", lambda: break_by_release(app))
+    plan = await operator.plan_and_crash(
+        Fault(kind="client-kill", call="nodes.release"), await operator.plan("v1.34.5")
+    )
+    if meanwhile == "recovery":
+        repair(operator.model, "cart")
+    operator.ignored = frozenset({"shop/cart"} if meanwhile == "ignored" else ())
+    history = await operator.apply(plan)
+    assert [one.name for one in history.left_down] == (["shop/cart"] if meanwhile == "nothing" else [])

@@ -81,8 +81,15 @@ def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Pro
 
 
 async def ensure_comparison(run: Run) -> None:
-    """Repeat the comparison in a client that takes a run over during its cleanup, while the baseline still exists."""
-    if run.history.health is None and (baseline := await baseline_store.load(run)):
+    """Repeat the comparison in an apply that continues the cleanup, while the baseline still exists.
+
+    A client that has taken the run over has none, and an outage may have been repaired or ignored meanwhile.
+    """
+    earlier = run.history.health
+    if (earlier is None or run.history.left_down) and (stored := await baseline_store.load(run)):
+        baseline = replace(stored, ignored=stored.ignored | run.ignored_workloads)
         await follow_readiness(run, baseline)
         health = await run.api(lambda: run.health.cluster(baseline))
-        await record_comparison(run, baseline, {*baseline.excuses, *evicted_pods(baseline, health)})
+        excuses = {*baseline.excuses, *evicted_pods(baseline, health)}
+        excuses.update(map(Excuse.of, earlier.excuses if earlier else ()))
+        await record_comparison(run, baseline, excuses)
