@@ -175,8 +175,8 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
     plan = load_any(begins.plan.encode(), "the run's plan", checked=False)
     past = JournalState.of(entries)
     report = RunReport(run=run, plan=plan, digest=begins.subject, seconds=past.total_seconds, times=times_of(past))
-    ends = last_event(entries[-1:], journal_event.RunEnds)
-    report.shared = past.shared or bool(past.adopted) or (ends is not None and ends.subject == "elsewhere")
+    ended_elsewhere = last_event(entries[-1:], journal_event.RunEnds) == journal_event.RunEnds("elsewhere")
+    report.shared = past.shared or bool(past.adopted) or (ended_elsewhere and not past.ending)
     if isinstance(plan, RepairPlan):
         report.changes = made_repairs(past)
         return _of_repair(plan, report, entries)
@@ -257,7 +257,10 @@ class _Replay:
         for entry in decode_entries(entries):
             event, at = entry.event, datetime.fromisoformat(entry.at)
             if event == journal_event.RunEnds("elsewhere"):  # any command may record that, long after the last apply
-                self._report.state = "ended elsewhere"
+                if self._ending:  # only the end of the cleanup is missing, so this journal has the result
+                    self._take(event, at)
+                else:
+                    self._report.state = "ended elsewhere"
                 continue
             if isinstance(event, journal_event.ApplyBegins):
                 # steps that the last apply left open stay open: the journal does not know when they ended

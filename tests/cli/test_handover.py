@@ -2,16 +2,26 @@
 
 import asyncio
 import json
+import ssl
+from base64 import b64encode
+from hashlib import sha256
 from pathlib import Path
 from shutil import copytree
 
 import pytest
 
-from kubectl_upgrade.model.names import LOCK_NAME, RUN_LABEL
+from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.names import LOCK_NAME, REPAIR_RUN_SUFFIX, RUN_LABEL
+from kubectl_upgrade.repair.plan import state_key
+from kubectl_upgrade.repair.plan_file import write_repair
 from kubectl_upgrade.simulation.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state import DirectoryState, default_root
 from tests.cli.program import run_program
+from tests.repair.model import BACKUP, CA, Cluster
+from tests.repair.world import Site
 from tests.support import golden, harm
 from tests.support.commands import kubelets, run
 from tests.support.simulated_program import connected_to
@@ -133,3 +143,55 @@ def test_a_run_whose_label_remains_is_left_to_abort(model, monkeypatch):
     golden.check_lines(run("apply", "p.yaml", "--yes", code=3).stderr, "abort")
     run("abort")
     assert RUN_LABEL not in model.node_object(model.nodes["w1"])["metadata"]["labels"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("model")
+def test_prepare_closes_the_record(monkeypatch):
+    run_id = hand_over(monkeypatch)
+    run("prepare", "next.yaml")
+    assert states() == {run_id: "ended elsewhere"}
+
+
+@pytest.mark.slow
+def test_a_run_that_only_lacks_the_end_of_its_cleanup_keeps_its_result(model, monkeypatch):
+    (run_id,) = states()
+
+    async def finish_steps():
+        journal = await DirectoryState(default_root()).resume(next(default_root().glob("*/unfinished")).parent.name)
+        await (await History.load(journal, simulated_world(model).clock)).record(journal_event.RunEnding("done"))
+        await journal.close()
+
+    hand_over(monkeypatch)
+    asyncio.run(finish_steps())
+    run("status")
+    report = json.loads(run("report", "-o", "json").stdout)
+    assert (states(), report["state"], report["shared"]) == ({run_id: "done"}, "done", False)
+
+
+@pytest.mark.slow
+def test_the_abort_of_a_repair_that_has_ended_elsewhere_does_not_end_the_paused_upgrade(model, monkeypatch):
+    ca = b"any certificate"
+    server = {"server": "https://prod.invalid"}
+    server["certificate-authority-data"] = b64encode(ssl.DER_cert_to_PEM_cert(ca).encode()).decode()
+    contexts = [{"name": "prod", "context": {"cluster": "prod"}}]
+    config = {"clusters": [{"name": "prod", "cluster": server}], "contexts": contexts, "current-context": "prod"}
+    Path("kubeconfig").write_text(json.dumps(config))
+    monkeypatch.setenv("KUBECONFIG", "kubeconfig")
+    ca_hash = f"sha256:{sha256(ca).hexdigest()}"
+
+    async def begin_repair():
+        plan = write_repair(await Site(Cluster(1)).plan(restore=BACKUP, trial=False)).replace(CA, ca_hash)
+        journal = await DirectoryState(default_root()).adopt(
+            state_key(ca_hash), REPAIR_RUN_SUFFIX.rjust(32, "1"), "digest"
+        )
+        begins = journal_event.RunBegins("digest", plan=plan, to=FROM, cluster="prod")
+        await (await History.load(journal, simulated_world(model).clock)).record(begins)
+        await journal.close()
+
+    (run_id,) = states()
+    asyncio.run(begin_repair())
+    run("abort")
+    assert states() == {run_id: "unfinished", "11111111": "ended elsewhere"}
+    run("abort")
+    assert states()[run_id] == "aborted"

@@ -10,7 +10,7 @@ from kubectl_upgrade import full_version
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.completion import nodes, runs
 from kubectl_upgrade.cli.connecting.connection import Connection, who, with_connection_flags
-from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
+from kubectl_upgrade.cli.repair.unfinished import close_if_ended, upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
@@ -58,6 +58,10 @@ def abort(
             fix=f"on the machine that started the run, use `abort` alone; on any other, use `abort --run {file} PLAN`",
         )
     plan, repair = upgrade_or_repair(file, connection)
+    if file is None and repair is not None and close_if_ended(repair, connection):
+        if not wanted:
+            return  # the repair was meant, and not an upgrade that it has suspended
+        repair = None
     world = connection.world()
     if repair is not None:
         from kubectl_upgrade.cli.repair.apply import end_repair

@@ -10,7 +10,7 @@ import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.plan_file import STDIN, is_wave
-from kubectl_upgrade.cli.repair.unfinished import upgrade_or_repair
+from kubectl_upgrade.cli.repair.unfinished import close_if_ended, upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display, json_line
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
@@ -63,6 +63,8 @@ def status(
         wave_status(file, connection, output, watch=watch)
         return
     plan, repair = upgrade_or_repair(file, connection)
+    if file is None and repair is not None and close_if_ended(repair, connection):
+        repair = None
     world = connection.world()
     path = "" if file in {None, STDIN} else str(file)
     wait_for(world, _show(world, plan, repair, output, file=path, watch=watch))

@@ -30,12 +30,14 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
         return None, None
     from kubectl_upgrade.repair.leads import unfinished_plan
 
-    repair = unfinished_plan(connection.options(0))
-    if repair is None:
-        return None, None
+    return None, unfinished_plan(connection.options(0))
+
+
+def close_if_ended(repair: RepairPlan, connection: Connection) -> bool:
+    """Close this machine's record of the repair if another client has ended it."""
     from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_repair
 
     world, machines = connection.world(), [node.machine for node in repair.nodes.values()]
     closed = wait_for(world, close_ended_repair(world, repair.cluster.uid, machines))
     notify_closed(closed)
-    return None, None if closed else repair
+    return bool(closed)
