@@ -53,7 +53,7 @@ async def preflight(
     that needs an approval. `typed` is only for the advice in errors.
     """
     # The plan of an ended run must be refused below. As a new run, it could reboot every node a second time.
-    await close_ended_run(world, unless_plan="" if take_over or campaign else digest(plan))
+    await close_ended_run(world, plan.cluster.uid, unless_plan="" if take_over or campaign else digest(plan))
     if take_over:
         return await _check_taken_over_run(world, plan, take_over, campaign)
     if campaign is not None:

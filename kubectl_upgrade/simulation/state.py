@@ -96,13 +96,13 @@ class MemoryState:
         runs = reversed(self._folder.runs.get(cluster_uid, []))
         return next(filter(is_completed, ([*map(json.loads, stored.entries)] for stored in runs)), ())
 
-    async def unfinished(self) -> Sequence[KnownRun]:
+    async def unfinished(self, cluster_uid: str = "") -> Sequence[KnownRun]:
         async with self._process.call(Point(call="state.unfinished")):
             newest = ((uid, runs[-1]) for uid, runs in sorted(self._folder.runs.items()) if runs)
             return [
                 KnownRun(uid, stored.run, stored.nonce, [json.loads(entry) for entry in stored.entries])
                 for uid, stored in newest
-                if not stored.finished
+                if not stored.finished and cluster_uid in {uid, ""}
             ]
 
     async def begin(self, cluster_uid: str, digest: str) -> MemoryJournal:

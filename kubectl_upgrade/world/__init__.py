@@ -275,8 +275,8 @@ class KnownNodes:
 class State(Protocol):
     """The local state: one directory per cluster, named by its uid, with one subdirectory per run."""
 
-    async def unfinished(self) -> Sequence[KnownRun]:
-        """Read the unfinished run of each cluster. Another process may be working on it."""
+    async def unfinished(self, cluster_uid: str = "") -> Sequence[KnownRun]:
+        """Read the unfinished run of this cluster, or of each one. Another process may be working on it."""
 
     async def last_run(self, cluster_uid: str) -> Sequence[Json]:
         """The journal of the cluster's latest completed run. Empty if there is none, or if it cannot be read."""

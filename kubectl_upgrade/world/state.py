@@ -65,8 +65,8 @@ class DirectoryState(State):
     async def resume(self, cluster_uid: str) -> DirectoryJournal | None:
         return await asyncio.to_thread(self._resume, cluster_uid)
 
-    async def unfinished(self) -> Sequence[KnownRun]:
-        return await asyncio.to_thread(self._unfinished)
+    async def unfinished(self, cluster_uid: str = "") -> Sequence[KnownRun]:
+        return await asyncio.to_thread(self._unfinished, cluster_uid)
 
     async def last_run(self, cluster_uid: str) -> Sequence[Json]:
         return await asyncio.to_thread(self._last_run, cluster_uid)
@@ -93,11 +93,11 @@ class DirectoryState(State):
     def _nodes_file(self, ca_hash: str) -> Path:
         return self._root / f"nodes-{ca_hash[-32:]}.json"
 
-    def _unfinished(self) -> Sequence[KnownRun]:
+    def _unfinished(self, cluster_uid: str) -> Sequence[KnownRun]:
         known: list[KnownRun] = []
         with _explain_errors(self._root, _NOTHING_DONE):
-            # bug reports are files in the same directory
-            clusters = sorted(path for path in self._root.glob("*") if path.is_dir())
+            paths = [self._cluster(cluster_uid)] if cluster_uid else self._root.glob("*")
+            clusters = sorted(path for path in paths if path.is_dir())  # bug reports are files in the same directory
             if clusters:
                 _require_own_directory(self._root)
             for cluster in clusters:

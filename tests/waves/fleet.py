@@ -94,6 +94,7 @@ class Fleet:
         """contexts, in the order in which processes began to apply their plans"""
         self.most_at_work = 0
         self.exchanges = 0
+        self.reads_of_all_journals = 0
         self.on_call: Callable[[int, str, str], None] = lambda *_: None
         """gets the process id, the context and the name of each call"""
         self._sessions: dict[Connection, dict[int, _Session]] = {}
@@ -252,6 +253,7 @@ class Fleet:
         session = sessions[number]
         for call, part, method, args, kwargs in calls:
             self.on_call(self._pids[channel], context, f"{part}.{method}")
+            self.reads_of_all_journals += method == "unfinished" and not any(args)
             if part == "state" and method != "unfinished" and not session.working:
                 self._begins_work(session)
             session.tasks[call] = site.loop.create_task(_call(session, part, method, args, kwargs))

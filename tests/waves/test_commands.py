@@ -1,18 +1,25 @@
 """`apply`, `prepare` and `status` on a directory: real processes and signals, simulated clusters."""
 
+import asyncio
+import io
 import json
 import os
 import pty
 import signal
 import subprocess
+import sys
 
 import pytest
 
+from kubectl_upgrade.cli.waves.counter import Counter, quiet_seconds
+from kubectl_upgrade.cli.waves.survey import ask_each
+from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.state import Folder
 from tests.cli.operator_shell import copied
 from tests.cli.program import PROGRAM
 from tests.support.health_gate import repair
-from tests.support.operator import assert_upgraded
+from tests.support.operator import Operator, assert_upgraded, unfinished_run
 from tests.waves.kills import campaign_with_kills
 from tests.world.api_server import certificate, serving
 
@@ -230,3 +237,35 @@ def test_the_command_for_a_paused_directory_has_its_approval(fleet):
     fleet.add("eu-1", "canary")
     paused = fleet.run("apply", fleet.plans, "--yes", "--campaign=c")
     assert (paused.returncode, fleet.run(*copied(paused.stderr)).returncode) == (8, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["status", "check"])
+def test_reading_a_fleet_closes_the_record_of_a_run_that_has_ended_elsewhere(fleet, command):
+    site = fleet.add("a", "upgrade")
+    assert fleet.run("apply", fleet.plans, "--yes", "--pause-after=first-control-plane").returncode == 8
+    own = site.model.folder
+    colleague = Operator(site.model, Folder(1, "colleague"))
+    run = site.loop.run_until_complete(unfinished_run(site.model))
+    site.loop.run_until_complete(colleague.apply(load_checked(fleet.plan_of("a").read_bytes(), "a"), take_over=run))
+    ((record,),) = own.runs.values()
+    assert not record.finished
+    fleet.run(command, fleet.plans if command == "status" else "--contexts=a")
+    assert record.finished
+    # otherwise, each cluster of a large fleet would read the journals of all the others
+    assert fleet.reads_of_all_journals == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_a_log_gets_no_counter_for_work_of_a_few_seconds(monkeypatch, is_terminal):
+    stderr = io.StringIO()
+    stderr.isatty = lambda: is_terminal
+    monkeypatch.setattr(sys, "stderr", stderr)
+    counter = Counter("reading plans", 2)
+    ask_each(["a"], lambda _: asyncio.sleep(2.5), 1, quiet_seconds())
+    counter.advance()
+    if is_terminal:
+        assert "reading plans: 1 of 2" in stderr.getvalue()
+    else:
+        assert not stderr.getvalue()

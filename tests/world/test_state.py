@@ -255,6 +255,7 @@ async def test_a_run_from_elsewhere_is_adopted_with_a_new_nonce(tmp_path: Path) 
     (known,) = await here.unfinished()
     assert (known.cluster_uid, known.run, list(known.entries)) == (UID, begun.run, [{"n": 1}])
     assert known.nonce == adopted.nonce
+    assert (await here.unfinished(UID), await here.unfinished(UID[:-4] + "ffff")) == ([known], [])
     about = adopted.folder / "run.json"
     whole = about.read_text()
     about.write_text(whole[:-9])

@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 _API_SECONDS = 3
 
 
-async def close_ended_run(world: World) -> None:
+async def close_ended_run(world: World, cluster_uid: str = "") -> None:
     """Without an unfinished run, this sends no request. It never fails a command."""
     with suppress(TimeoutError, UpgradeError):
-        if await world.state.unfinished():
+        if await world.state.unfinished(cluster_uid):
             await asyncio.wait_for(world.cluster.get(NAMESPACE), _API_SECONDS)
             from kubectl_upgrade.engine.remote import ended_elsewhere
 
-            notify_closed(await ended_elsewhere.close_ended_run(world))
+            notify_closed(await ended_elsewhere.close_ended_run(world, cluster_uid))
 
 
 def notify_closed(run: str) -> None:

@@ -12,6 +12,7 @@ from kubectl_upgrade.cli.terminal.findings import result_data
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.suggested import complete_in_data, remember
 from kubectl_upgrade.cli.usable_plan import try_planning
+from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import ask_each
 from kubectl_upgrade.cli.waves.table import cluster_table, first_line, totals
@@ -53,7 +54,7 @@ class FleetCheck:
         Raises PreflightError if a cluster is blocked, and otherwise AccessError if one could not be fully checked.
         """
         require_no_single_cluster(self.connection, many="several contexts")
-        clusters = ask_each(self._chosen(contexts), self._check, _AT_ONCE)
+        clusters = ask_each(self._chosen(contexts), self._check, _AT_ONCE, quiet_seconds())
         data = _data(clusters, self.connection)
         remember(self.connection)  # or suggested commands would name the last context
         sys.stdout.write("\n".join([*_table(clusters), ""]) if form == "table" else as_text(data, form))
@@ -89,8 +90,8 @@ class FleetCheck:
         cluster = ClusterCheck(state="unreachable")
         try:
             await require_api(world)
-            await close_ended_run(world)
             facts = await gather_for_upgrade(world, self.requested, self.options, self.probe_workers, also=("backups",))
+            await close_ended_run(world, facts.uid)
             cluster, requested = check_from_facts(facts, world.clock.now()), self.requested
             # a cluster at the newest known minor is up to date, not blocked
             following = requested.minor_after(facts.kubeadm_config.kubernetes_version)

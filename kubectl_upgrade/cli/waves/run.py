@@ -19,6 +19,7 @@ from kubectl_upgrade.cli.flags.digest import require_digest
 from kubectl_upgrade.cli.terminal.output import ProgressForm, json_line, notify
 from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.cli.waves.children import Children, Line
+from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.directory import Member, Wave, read_wave, refuse
 from kubectl_upgrade.cli.waves.lock import directory_lock
 from kubectl_upgrade.cli.waves.one_cluster import Work, run_cluster, unless_in_campaign
@@ -126,7 +127,7 @@ def _checked_states(wave: Wave, connection: Connection, campaign: Campaign | Non
     states: dict[str, ClusterState] = {}
     _load_for_children(connection)
     with Children[dict[str, ClusterState]]() as children:
-        children.start("survey", partial(survey, wave, connection, campaign.name if campaign else ""))
+        children.start("survey", partial(survey, wave, connection, quiet_seconds(), campaign.name if campaign else ""))
         while children:
             for event in children.events(1):
                 if isinstance(event, Line):

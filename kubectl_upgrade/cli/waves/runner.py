@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import LONGEST_SECONDS
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
+from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.operations.wave_queue import WaveQueue
@@ -125,7 +125,7 @@ class Runner:
 
     def _break_silence(self) -> None:
         now = time.monotonic()
-        if not self._running or is_prompting() or now - self._printed_at < QUIET_SECONDS:
+        if not self._running or is_prompting() or now - self._printed_at < quiet_seconds():
             return
         line = f"waiting for {some_of(list(self._running))}; {self._counts()}"
         if line != self._summary or now - self._printed_at >= LONGEST_SECONDS:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import Output, as_text, json_line
+from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import survey
@@ -21,7 +22,7 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
     wave = read_wave(directory)
     shown, was_running = "", False
     while True:
-        states = survey(wave, connection)
+        states = survey(wave, connection, quiet_seconds())
         if output is Output.TEXT:
             text = "\n".join(wave_table(wave, states, sys.stdout, nodes=True))
         elif output is Output.JSON:

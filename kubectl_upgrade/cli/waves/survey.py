@@ -10,7 +10,7 @@ from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS
-from kubectl_upgrade.cli.waves.counter import QUIET_SECONDS
+from kubectl_upgrade.cli.waves.counter import TERMINAL_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.text import some_of
@@ -20,19 +20,26 @@ from kubectl_upgrade.world.kubeconfig import files_read_once
 _AT_ONCE = 32
 
 
-def survey(wave: Wave, connection: Connection, campaign: str = "") -> dict[str, ClusterState]:
-    """The state of each cluster of a wave, by context. `campaign`: count only runs of this campaign as ours."""
+def survey(wave: Wave, connection: Connection, quiet: float, campaign: str = "") -> dict[str, ClusterState]:
+    """The state of each cluster of a wave, by context. `campaign`: count only runs of this campaign as ours.
+
+    `quiet`: the `quiet_seconds` of the command, because a child process does not see its terminal.
+    """
     members = {member.context: member for member in wave.members}
-    return ask_each(list(members), lambda context: _state(members[context], connection, campaign), _AT_ONCE)
+    return ask_each(list(members), lambda context: _state(members[context], connection, campaign), _AT_ONCE, quiet)
 
 
-def ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+def ask_each[T](
+    contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int, quiet: float
+) -> dict[str, T]:
     """Call `ask` for each context, and print the progress. The answers are in the order of the contexts."""
     with files_read_once():
-        return asyncio.run(_ask_each(contexts, ask, at_once))
+        return asyncio.run(_ask_each(contexts, ask, at_once, quiet))
 
 
-async def _ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int) -> dict[str, T]:
+async def _ask_each[T](
+    contexts: Sequence[str], ask: Callable[[str], Awaitable[T]], at_once: int, quiet: float
+) -> dict[str, T]:
     answers: dict[str, T] = {}
     asking: dict[str, None] = {}
     queue = iter(contexts)
@@ -45,10 +52,11 @@ async def _ask_each[T](contexts: Sequence[str], ask: Callable[[str], Awaitable[T
             await asyncio.sleep(0)  # an answer may need no request, and the progress must still be printed
 
     work = asyncio.gather(*(ask_in_turn() for _ in range(at_once)))
-    last, printed_at = "", 0.0
-    while not (await asyncio.wait([work], timeout=QUIET_SECONDS))[0]:
+    last, printed_at = "", time.monotonic()
+    while not (await asyncio.wait([work], timeout=TERMINAL_SECONDS))[0]:
         line = f"reading clusters: {len(answers)} of {len(contexts)}; waiting for {some_of(list(asking), 3)}"
-        if asking and not is_prompting() and (line != last or time.monotonic() - printed_at >= PROGRESS_SECONDS):
+        is_due = time.monotonic() - printed_at >= (PROGRESS_SECONDS if line == last else quiet)
+        if asking and is_due and not is_prompting():
             notify(line)
             last, printed_at = line, time.monotonic()
     await work
@@ -64,7 +72,7 @@ async def _state(member: Member, connection: Connection, campaign: str) -> Clust
     try:
         cluster = await cluster_state(world, plan, campaign)
         if cluster.state in {"done", "outage", "aborted"}:  # no process is started for these, which would do it
-            await close_ended_run(world)
+            await close_ended_run(world, plan.cluster.uid)
         return cluster
     finally:
         await world.close()

@@ -47,13 +47,14 @@ async def close_record(history: History) -> None:
     await history.journal.finish()
 
 
-async def close_ended_run(world: World, *, unless_plan: str = "") -> str:
+async def close_ended_run(world: World, cluster_uid: str = "", *, unless_plan: str = "") -> str:
     """Close this machine's unfinished run of the cluster if nothing is left of it. Returns its ID, or an empty string.
 
     An error only means that there is no evidence. `unless_plan`: the digest of a plan whose run is left alone.
+    Without `cluster_uid`, the journals of all clusters are read, which is too slow for each cluster of a fleet.
     """
     with suppress(UpgradeError):
-        if known := await world.state.unfinished():
+        if known := await world.state.unfinished(cluster_uid):
             uid = (await world.cluster.get(NAMESPACE))["metadata"]["uid"]
             own = next((run for run in known if run.cluster_uid == uid), None)
             if own is None or (unless_plan and JournalState.of(own.entries).digest in {unless_plan, ""}):
@@ -66,7 +67,7 @@ async def close_ended_run(world: World, *, unless_plan: str = "") -> str:
 async def close_ended_repair(world: World, key: str, machines: Sequence[Machine]) -> str:
     """The same for a repair, which has no lock. `key`: its cluster in the state directory. `machines`: its nodes."""
     with suppress(UpgradeError):
-        own = next((run for run in await world.state.unfinished() if run.cluster_uid == key), None)
+        own = next(iter(await world.state.unfinished(key)), None)
         if own and all(record.run != own.run for record in (await read_run_records(world, machines)).values()):
             return await _close_if_unchanged(world, own)
     return ""
