@@ -86,10 +86,11 @@ class Readiness:
     """gets all outages of each workload whose outages have changed"""
     kubelet_restarts: dict[str, float] = field(default_factory=dict)
     """node → when the run last restarted its kubelet or its machine"""
+    outages: dict[Workload, list[Span]] = field(default_factory=dict)
+    """all that are known, also from earlier applies"""
     _timelines: dict[Workload, _Timeline] = field(default_factory=dict)
     _earlier: dict[Workload, list[Span]] = field(default_factory=dict)
     """outages that precede a workload's timeline"""
-    _recorded: dict[Workload, list[Span]] = field(default_factory=dict)
     _evicted: set[str] = field(default_factory=set)
     """uids"""
     _watched_until: float = 0
@@ -100,11 +101,11 @@ class Readiness:
     @property
     def down(self) -> dict[Workload, float]:
         """The workloads that have not been seen Ready again, and since when they have been down."""
-        return {workload: spans[-1][0] for workload, spans in self._recorded.items() if _is_ongoing(spans)}
+        return {workload: spans[-1][0] for workload, spans in self.outages.items() if _is_ongoing(spans)}
 
     def begin(self, baseline: Baseline, earlier: Downtime) -> None:
         """Continue from what earlier applies knew. The next list of all pods shows what has happened since."""
-        outages = {Workload(*subject): spans for subject, spans in earlier.outages.items()}
+        outages = self.outages = {Workload(*subject): spans for subject, spans in earlier.outages.items()}
         began = baseline.taken_at or self._now()
         self._watched_until = earlier.watched_until or began
         for workload in filter(lambda workload: workload.runs_pods, {*baseline.healthy, *outages}):
@@ -246,7 +247,9 @@ class Readiness:
         """Stop following it. The time after it last wanted pods is no outage."""
         timeline = self._timelines[workload]
         if all(pod.seen <= requested_at for pod in timeline.pods.values()):
-            spans = ((since, min(until, timeline.wanted_at)) for since, until in timeline.outages())
+            # an evicted pod without a controller is lost, which the result says in another place
+            end = min(timeline.wanted_at, timeline.deleted_at if timeline.is_evicted and workload.kind == POD else inf)
+            spans = ((since, min(until, end)) for since, until in timeline.outages())
             self._earlier.setdefault(workload, []).extend(span for span in spans if span[0] < span[1])
             del self._timelines[workload]
 
@@ -258,8 +261,8 @@ class Readiness:
                 continue
             if timeline:
                 spans, timeline.has_changed = spans + timeline.outages(), False
-            if spans != self._recorded.get(workload, []):
-                changes[workload] = self._recorded[workload] = list(spans)
+            if spans != self.outages.get(workload, []):
+                changes[workload] = self.outages[workload] = list(spans)
         if changes:
             await self.record(changes)
 

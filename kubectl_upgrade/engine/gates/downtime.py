@@ -32,7 +32,7 @@ async def follow_readiness(run: Run, baseline: Baseline | None) -> None:
     run.health.readiness.begin(baseline or Baseline(entries={}), await _known_outages(run))
     if baseline:  # now, because the next drain may evict the pods that show what has happened between two applies
         await run.api(lambda: run.health.look_for_outages(baseline))
-    await record({})
+    await record(run.health.readiness.outages)  # this journal may lack those of other clients
 
 
 async def _known_outages(run: Run) -> Downtime:
@@ -69,7 +69,10 @@ async def update_outages(run: Run) -> None:
 
 
 async def look_at_outages(run: Run) -> None:
-    """The same before an early exit, which must neither wait nor fail."""
+    """The same before an early exit, which must neither wait nor fail. If time is left, also look for new outages."""
     with suppress(UpgradeError, TimeoutError):
         async with asyncio.timeout(_LAST_LOOK_SECONDS):
             await update_outages(run)
+            if run.replicas.baseline:
+                await run.health.look_for_outages(run.replicas.baseline)
+                await baseline_store.share_outages(run)

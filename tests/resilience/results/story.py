@@ -188,6 +188,9 @@ class Story:
             case "kill":
                 faults.add(Fault(kind="client-kill", path=f"{random.choice(('step-begins', 'step-done'))} {step}"))
             case "kill at an eviction":
+                # If nobody sees it terminate, only its replacement dates the eviction of a StatefulSet's pod.
+                for pod in (*live(self.model, "db"), *live(self.model, "queue")):
+                    pod["spec"].pop("terminationGracePeriodSeconds", None)
                 faults.add(Fault(kind="client-kill", call="cluster.create", moment="after", nth=random.randint(2, 8)))
             case "kill in the cleanup":
                 faults.add(Fault(kind="client-kill", path="run-ending done", moment=random.choice(("before", "after"))))
@@ -205,7 +208,9 @@ class Story:
         await asyncio.sleep(random.choice((1, 30, 100)))
         # A pod has the time of only its last change. So it fails only once, and not after an eviction that nobody saw.
         victims = [name for name in self._disturbable if f"shop/{name}" not in judge.observer.outages]
-        if victims and judge.observer.has_begun and random.random() < 0.6:
+        # After its last comparison, a run only has to clean up, and its result stands.
+        is_observed = judge.observer.has_begun and not report_data(self.operator)["comparison"]
+        if victims and is_observed and random.random() < 0.6:
             self._disturb(random.choice(victims))
         await asyncio.sleep(random.choice((10, 60, 300)))
         await unfinished_run(model)  # which waits for the API
