@@ -94,7 +94,8 @@ def test_an_interrupted_pause_is_finished(shell, state, continued):
 
 
 def test_a_pause_that_had_not_begun_is_made_up_for_unless_the_node_has_rebooted(shell):
-    late = restart(shell, "starts=10 ready=999", "finish_kubelet_pause")
+    assert restart(shell, "ready=999", "finish_kubelet_pause").calls == ["CONT at 0"], "the kubelet was never stopped"
+    late = restart(shell, "touch $exchange/started; starts=10 ready=999", "finish_kubelet_pause")
     assert late.calls == ["CONT at 0", "STOP at 10", "CONT at 40"]
     rebooted = restart(shell, "rm $exchange/paused-until; true >/mounts; ready=999", "finish_kubelet_pause")
     assert rebooted.calls == ["CONT at 0"]

@@ -27,7 +27,8 @@ restart() {
         before_etcd_stops || fail_for_quorum "restart the kubelet, which recreates the static pods"
     fi
     info "restarting the kubelet"
-    if running_kubelet >/dev/null && ! kubelet_keeps_static_pods && [ -n "$(other_containers all)" ]; then
+    if running_kubelet >/dev/null && ! kubelet_keeps_static_pods && [ -n "$(other_containers all)" ] &&
+        begin_suspension kubelet start_stopped_kubelet; then
         restart_without_overlap
     else
         systemctl restart kubelet || fail "systemctl restart kubelet failed" "$fix_error_above"
@@ -35,7 +36,6 @@ restart() {
 }
 
 restart_without_overlap() {
-    begin_suspension kubelet start_stopped_kubelet || fail "cannot start upgrade-cp-resume-kubelet.service" "$fix_error_above"
     systemctl stop kubelet
     other_containers all | stop_containers
     start_stopped_kubelet

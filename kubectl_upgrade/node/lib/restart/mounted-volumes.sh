@@ -91,8 +91,8 @@ finish_kubelet_pause() {
         _continue_kubelet "$((end < now + 30 ? end : now + 30))"
     else
         _signal_kubelet CONT
-        # The pause is yet to come, unless a reboot has unmounted the volumes.
-        if [ ! -e "$exchange/paused-until" ] && grep -qsFf "$exchange/volumes" /proc/self/mountinfo; then
+        # A new kubelet's pause is yet to come, unless a reboot has unmounted the volumes.
+        if [ -e "$exchange/started" ] && [ ! -e "$exchange/paused-until" ] && grep -qsFf "$exchange/volumes" /proc/self/mountinfo; then
             pause_kubelet_for_volumes
         fi
     fi
