@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import pairwise
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRestarts, PodTrait
 from kubectl_upgrade.model.nodes import NodeObject, needs_drain
@@ -131,7 +132,11 @@ _REJECTIONS: dict[PodTrait, tuple[str, str]] = {
 _REJECTED_BY_SOME_RELEASES: frozenset[PodTrait] = frozenset({"restarted-container-with-devices"})
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes", "kept_pods"), waiver_destroys=True)
+@Check(
+    levels=(Level.BLOCKER, Level.WARN, Level.INFO),
+    reads=("nodes", "kept_pods", "pods", "volumes"),
+    waiver_destroys=True,
+)
 def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """A node is drained before a restart of its kubelet that would fail one of its pods.
 
@@ -160,6 +165,7 @@ def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             drain = "plan without --no-drain" if context.undrained else "create a new plan, which drains the node"
             finding = _finding(evictable, Level.BLOCKER, what, f"{drain}; or {fix}")
             yield replace(finding, losses=tuple(sorted({pod.workload for pod in evictable})))
+    yield from _without_node(facts, context)
     yield from _pressure(facts, context, under_pods)
 
 
@@ -179,6 +185,27 @@ def rejections(kept: Maybe[Sequence[KeptPod]], restarts: KubeletRestarts) -> Ite
         if hazard.pods in _REJECTED_BY_SOME_RELEASES:
             pods = [pod for pod in kept if hazard.pods in pod.traits and pod.node in nodes]
             yield hazard.what, f"{hazard.fix}; {hazard.source}", pods
+
+
+def _without_node(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """A drain cannot save a pod that no node matches. An upgrade leaves that to its forecast."""
+    if not context.same_version or context.drains_all or isinstance(facts.pods, Unknown):
+        return
+    if any(node.provider_id for node in facts.nodes):
+        return  # an autoscaler may add a node for it
+    destinations = Destinations(facts.nodes, facts.volumes)
+    labels = {node.name: node.labels for node in facts.nodes if node.name in context.also_drained}
+    evicted = (pod for pod in facts.pods if pod.managed and pod.node in labels)
+    unmatched = (pod for pod in evicted if not pod.placement.selects(pod.node, labels[pod.node]))
+    if pods := [pod for pod in unmatched if not destinations.of(pod)]:
+        message = "no node matches the nodeSelector or node affinity of these pods, so a drain leaves them Pending"
+        finding = finding_on(
+            sorted({pod.node for pod in pods}, key=natural_sort_key),
+            Level.BLOCKER,
+            f"{message}: {some_of(sorted(map(str, pods)), _NAMED)}",
+            "restore the labels of their nodes, or change their workloads",
+        )
+        yield replace(finding, losses=tuple(sorted({pod.workload_name for pod in pods})))
 
 
 def _pressure(facts: Facts, context: CheckContext, restarts: KubeletRestarts) -> Iterator[Finding]:

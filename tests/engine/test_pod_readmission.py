@@ -31,8 +31,10 @@ RENEW = Options(same_version=True, renew_certificates=True)
 
 
 def with_stranded_pod(model, node):
-    """The node has lost a label that its pod selects."""
-    add_stateful_set(model, f"archive-{node}", node, pod={"nodeSelector": {"disk": "ssd"}})
+    """The node has lost a label that its pod selects. Another worker still has it, if there is one."""
+    add_stateful_set(model, f"archive-{node}", node, pod={"nodeSelector": {f"for-{node}": "yes"}})
+    for other in [other for other in model.nodes.values() if not other.control_plane and other.name != node][:1]:
+        model.node_object(other)["metadata"]["labels"][f"for-{node}"] = "yes"
     (pod,) = pods_of(model, f"archive-{node}")
     model.workloads.controller(pod)["spec"]["template"]["spec"].pop("nodeSelector")
     return pod
@@ -113,6 +115,19 @@ async def test_the_checks_and_the_forecast_cover_that_drain_and_no_other():
     assert finding.startswith("blocker")
     assert ("shop/archive" in finding, "bystander" in finding) == (True, False)
     assert plan.steps_of(ForecastDrains)
+
+
+async def test_without_a_forecast_a_pod_that_no_node_matches_blocks_its_drain():
+    operator = Operator(model := with_kubelet_setting("maxPods: 200", FROM))
+    add_stateful_set(model, "archive", "w1", pod={"nodeSelector": {"disk": "ssd"}})
+    plan = await operator.plan(FROM, RECONFIGURE)
+    assert results(plan) == ["info", "blocker"]
+    with pytest.raises(PreflightError, match="no node matches"):
+        await examine(operator.world(), plan)
+
+    model.node_object(model.nodes["w1"])["metadata"]["labels"]["disk"] = "ssd"
+    plan = await operator.plan(FROM, RECONFIGURE)
+    assert drained(plan) == results(plan) == []
 
 
 def with_older_worker():

@@ -80,6 +80,7 @@ async def shrinking_kubelets():
 
 async def rejected_pods():
     model = sample(3, 2, FROM)
+    model.node_object(model.nodes["w1"])["metadata"]["labels"]["disk"] = "ssd"
     for node in ("cp2", "w2"):
         add_stateful_set(model, f"archive-{node}", node, pod={"nodeSelector": {"disk": "ssd"}})
     return model
