@@ -9,6 +9,7 @@ REPLACED = "start_guard && set_restore_point && exchange_files"
 RELOAD = "systemctl daemon-reload"
 ASK = "systemctl is-system-running"
 RELEASE = "systemctl start --no-block kubelet"
+DISABLE = "sync -d /etc/systemd/system/multi-user.target.wants"
 BOOT, WATCH = (f"$(sed -n 's/^{key}=//p' {UNITS}/*.wants/{UNIT})" for key in ("ExecStartPre", "ExecStart"))
 
 
@@ -37,7 +38,7 @@ def test_the_guard_restores_containerd_when_the_action_has_died(shell):
     shell.run(REPLACED)
     done = shell.run(WATCH)
     restart = [RELOAD, "systemctl reset-failed containerd", "systemctl restart containerd"]
-    assert (done.code, done.calls) == (0, [ASK, "sync -d /opt", *restart, f"sync -d {GUARD}", RELEASE])
+    assert (done.code, done.calls) == (0, [ASK, "sync -d /opt", *restart, f"sync -d {GUARD}", RELEASE, DISABLE])
     assert shell.files("/opt") == {"containerd": "old"}
     assert shell.files(UNITS) == {}
     assert not shell.exists(GUARD)
@@ -65,7 +66,7 @@ def test_files_that_have_passed_their_test_are_kept(shell):
     shell.spy("rm")
     assert shell.run(f"{REPLACED}; keep_current_files", "rm *armed").code == 1
     assert shell.run("keep_current_files").code == 0
-    assert shell.run(f"{BOOT} && {WATCH}").calls == [ASK, ASK, RELEASE]
+    assert shell.run(f"{BOOT} && {WATCH}").calls == [ASK, ASK, RELEASE, DISABLE]
     assert shell.files("/opt") == {"containerd": "new"}
 
 

@@ -41,7 +41,7 @@ def test_the_unit_is_on_disk_before_it_is_enabled_and_started(shell):
 def test_the_unit_resumes_after_the_action_was_killed_and_its_bundle_removed(shell):
     shell.run(f"{BEGIN}; kill -KILL $$")
     done = shell.run(f"rm -r $lib; {WATCH}")
-    assert (done.code, done.calls) == (0, [ASK, f"systemctl start pump {KEEP}"])
+    assert (done.code, done.calls[:2]) == (0, [ASK, f"systemctl start pump {KEEP}"])
     assert is_removed(shell)
 
 
@@ -76,8 +76,22 @@ def test_an_early_call_precedes_containerd_and_the_kubelet(shell):
 
 def test_an_action_that_resumes_by_itself_removes_the_unit(shell):
     done = shell.run(f"{BEGIN} && true >/calls && end_suspension pump && end_suspension pump", STOP)
-    assert (done.code, done.calls) == (0, [STOP])
+    assert (done.code, done.calls[1:]) == (0, [STOP])
     assert is_removed(shell)
+
+
+@pytest.mark.parametrize("removal", ["end_suspension pump", WATCH], ids=["action", "unit"])
+def test_the_unit_is_disabled_on_disk_before_its_script_is_removed(shell, removal):
+    """/etc and /var may be different file systems, of which a power cut can lose the changes to either."""
+    shell.run(BEGIN)
+    shell.programs(sync=f'[ -h $2/{UNIT} ] || [ ! -e {DIRECTORY}/resume.sh ] || record sync "$@"')
+    assert f"sync -d {UNITS}/multi-user.target.wants" in shell.run(removal).calls
+
+
+def test_a_unit_that_has_lost_its_directory_is_replaced(shell):
+    shell.run(f"{BEGIN}; rm -r {DIRECTORY}")
+    assert shell.run(BEGIN).code == 0
+    assert f"systemctl start pump {KEEP}" in shell.run(WATCH).calls
 
 
 @pytest.mark.parametrize("failing", ["mkdir *", "cp *", "cat", "sync */resume.sh *", "sync *wants", "ln -s *", RESTART])

@@ -58,9 +58,9 @@ _claim_suspension() {
     printf '%s\n' "$(_this_action)" "$UPGRADE_CP_KEEP" >"$claim.new" && commit_file "$claim.new" "$claim"
 }
 
-# The link that enables the unit is created last, and removed first: while it exists, so does everything else.
+# The link that enables the unit is created last, and removed first. A unit whose directory somebody has deleted can resume nothing.
 _has_resume_unit() {
-    [ -h "$_enabled_units/upgrade-cp-resume-$1.service" ]
+    [ -h "$_enabled_units/upgrade-cp-resume-$1.service" ] && [ -e "$(suspension_directory "$1")/open" ]
 }
 
 # _install_resume_unit NAME FUNCTION [early]: systemd loads a new unit on demand, so this needs no daemon-reload.
@@ -101,8 +101,10 @@ UNIT
         systemctl restart "$unit" </dev/null
 }
 
+# /etc and /var may be different file systems, so without the flush a power cut could leave an enabled unit without its script.
 _remove_resume_unit() {
-    rm -f "$_enabled_units/upgrade-cp-resume-$1.service" "$_system_units/upgrade-cp-resume-$1.service"
+    if rm "$_enabled_units/upgrade-cp-resume-$1.service" 2>/dev/null; then flush "$_enabled_units"; fi
+    rm -f "$_system_units/upgrade-cp-resume-$1.service"
     rm -rf "$(suspension_directory "$1")"
 }
 
