@@ -179,7 +179,7 @@ def test_an_etcd_leader_steps_down_before_it_is_restarted(
     with running(kubelet, URL), healthz(kubelet, "ok"):
         done = kubelet.act("restart-kubelet", "v1.35.4", "apt")
     assert done.code == 0, done.text
-    assert [line for line in done.text.splitlines() if "etcd" in line] == [message] * bool(message)
+    assert [line for line in done.text.splitlines() if "leader" in line] == [message] * bool(message)
     if message in {MOVED, STAYS}:
         assert kubelet.must("cat /restarted-before") == "daemon-reload\n"
 

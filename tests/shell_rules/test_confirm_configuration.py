@@ -62,6 +62,15 @@ def test_unchanged_configuration_needs_nothing(shell):
     assert (done.code, done.text, done.calls) == (0, "", [])
 
 
+@pytest.mark.parametrize(("state", "later"), [(":", []), ("touch /unready", [VALIDATION]), (": >/pid", [VALIDATION])])
+def test_files_that_a_ready_component_has_read_may_be_touched_later(shell, state, later):
+    """An interrupted exchange has linked and unlinked the old files, which changes their ctime."""
+    shell.run(f"{state}; {CONFIRM}")
+    start(shell)
+    shell.must(f"rm -f /unready; ln {POLICY} /saved; rm /saved")
+    assert actions(shell.run(CONFIRM)) == later
+
+
 @pytest.mark.parametrize("change", [f"echo x >{POLICY}", f"rm {POLICY}"])
 def test_a_change_since_the_trial_repeats_it_until_it_passes(shell, change):
     pass_trial(shell)
@@ -197,6 +206,63 @@ def test_openssl_judges_certificates_if_the_running_version_cannot_be_asked(shel
     shell.must(f"{change}; echo 3 >/validation")
     done = shell.run(CONFIRM)
     assert (done.code, done.failed) == (0 if valid else 1, not valid), done.text
+
+
+def add_component(shell, name, flag):
+    container = {"name": name, "command": [name, flag], "volumeMounts": [{"name": "all", "mountPath": "/etc"}]}
+    pod = {"spec": {"containers": [container], "volumes": [{"name": "all", "hostPath": {"path": "/etc"}}]}}
+    shell.write({f"{MANIFESTS}/{name}.yaml": json.dumps(pod)})
+
+
+@pytest.mark.parametrize(
+    ("change", "valid"),
+    [
+        ("chmod 600 /etc/sa.*", True),
+        ("sed -i 2d /etc/sa.key", False),
+        ("sed -i 2d /etc/sa.pub", False),
+        (f"{_OPENSSL} -out /dev/null -keyout /etc/sa.key", False),
+        ("sed 2d /etc/sa.pub >/second; cat /second >>/etc/sa.pub", False),
+    ],
+    ids=["hardened", "damaged key", "damaged public key", "other key", "damaged second key"],
+)
+def test_the_key_of_service_accounts_has_a_public_key_instead_of_a_certificate(shell, change, valid):
+    add_component(shell, "kube-apiserver", "--service-account-key-file=/etc/sa.pub")
+    add_component(shell, "kube-controller-manager", "--service-account-private-key-file=/etc/sa.key")
+    shell.must(f"{_OPENSSL} -out /dev/null -keyout /etc/sa.key && openssl pkey -in /etc/sa.key -pubout >/etc/sa.pub")
+    start(shell)
+    shell.must(f"{change}; echo 3 >/validation")
+    done = shell.run(f"{CONFIRM} kube-controller-manager")
+    assert (done.code, done.failed) == (0 if valid else 1, not valid), done.text
+
+
+@pytest.mark.parametrize(("kubelet", "code"), [("active", 0), ("failed", 1)])
+def test_a_running_kubelet_vouches_for_a_touched_manifest(shell, kubelet, code):
+    shell.must(f"chmod 600 {MANIFESTS}/kube-apiserver.yaml; echo 3 >/validation")
+    assert shell.run(f"kubelet_property() {{ echo {kubelet}; }}; {CONFIRM}").code == code
+
+
+@pytest.mark.parametrize(
+    ("user", "status", "code"),
+    [("client-certificate-data: eA==", 200, 0), ("client-certificate-data: eA==", 401, 1), ("token: x", 200, 1)],
+)
+def test_the_api_server_judges_a_renewed_kubeconfig(shell, user, status, code):
+    """A kubeconfig with a token cannot be tested: the request would be made with admin.conf."""
+    add_component(shell, "kube-scheduler", "--kubeconfig=/etc/kubernetes/scheduler.conf")
+    start(shell)
+    kubeconfig = f"""current-context: c
+contexts: [{{name: c, context: {{cluster: c, user: u}}}}]
+clusters: [{{name: c, cluster: {{server: "https://cp1:6443"}}}}]
+users: [{{name: u, user: {{{user}}}}}]"""
+    shell.write({"/etc/kubernetes/scheduler.conf": kubeconfig, "/validation": "3"})
+    shell.programs(curl=f'case $* in *" https://cp1:6443/api") printf "\\n{status}" ;; esac')
+    done = shell.run("confirm_configuration kube-scheduler")
+    assert done.code == code, done.text
+
+
+def test_the_running_version_cannot_be_asked_without_admin_conf(shell):
+    shell.stub("require_host_volumes find_image_mounter require_capacity_without_data run_with_private_mounts")
+    done = shell.act("try-restart", "kube-apiserver")
+    assert (done.code, done.calls, "admin.conf" in done.text) == (3, [], True), done.text
 
 
 @pytest.mark.parametrize(

@@ -5,8 +5,8 @@
 # `exit_cannot_validate`.
 
 . "${0%/*}/../lib/action.sh"
-include confirm-configuration configuration-files etcd-external image-files pod-root trial-capacity trial-control trial-data
-include trial-errors trial-external-etcd trial-stages
+include confirm-configuration configuration-files etcd-external image-files kubeconfig pod-root trial-capacity trial-control
+include trial-data trial-errors trial-external-etcd trial-stages
 
 check_argument COMPONENT "${1-}" 'etcd|kube-(apiserver|controller-manager|scheduler)'
 version=$(manifest_tag kube-apiserver)
@@ -46,6 +46,8 @@ case ${UPGRADE_CP_STAGE-} in
             require_host_volumes "$component"
             [ "$component" != "$1" ] || break
         done
+        [ -n "$(kubeconfig_pem /etc/kubernetes/admin.conf client-certificate)" ] ||
+            not_tried "this node has no /etc/kubernetes/admin.conf with a client certificate"
         find_image_mounter || not_tried "images cannot be mounted on this node: $unmountable"
         require_capacity_without_data
         run_with_private_mounts "$@" || exit

@@ -1,22 +1,28 @@
 # Validate certificates and private keys with openssl. On a node without it, none is valid.
 
-# is_usable_pem FILE: does it hold only well-formed certificates and keys? A private key needs its certificate, and a certificate that is
-# not a CA's needs its key and must not have expired. The other half may be in any of the files that stdin lists.
+# is_usable_pem FILE: does it hold only well-formed certificates and keys? A private key needs its certificate or public key. A public
+# key needs its private key, and so does a certificate that is not a CA's, which must also not have expired. The other half may be in any
+# of the files that stdin lists.
 is_usable_pem() {
-    local others key certificate
+    local others key public
     others=$(cat)
     [ -f "$1" ] && [ "$(grep -c '^-----BEGIN ' "$1")" = "$(grep -c '^-----END ' "$1")" ] || return 1
-    key=$(_public_half_of_key "$1") certificate=$(_public_key_of_certificate "$1")
+    key=$(_public_half_of_key "$1") public=$(_public_key "$1")
+    if grep -q '^-----BEGIN PUBLIC KEY' "$1"; then
+        # openssl reads only the first of several keys
+        [ "$(grep -c '^-----BEGIN ' "$1")" = 1 ] && [ -n "$public" ] && _any_has _public_half_of_key "$public" "$others"
+        return
+    fi
     if grep -q '^-----BEGIN .*PRIVATE KEY' "$1"; then
-        [ -n "$key" ] && _any_has _public_key_of_certificate "$key" "$others" || return 1
+        [ -n "$key" ] && _any_has _public_key "$key" "$others" || return 1
         grep -q '^-----BEGIN CERTIFICATE' "$1" || return 0
     fi
-    [ -n "$certificate" ] && openssl crl2pkcs7 -nocrl -certfile "$1" >/dev/null 2>&1 </dev/null || return 1
+    [ -n "$public" ] && openssl crl2pkcs7 -nocrl -certfile "$1" >/dev/null 2>&1 </dev/null || return 1
     # A bundle of CAs may include expired ones, and needs a key only if the component signs with it.
     if ! openssl x509 -in "$1" -noout -text </dev/null | grep -q CA:TRUE; then
-        openssl x509 -in "$1" -noout -checkend 0 >/dev/null </dev/null && _any_has _public_half_of_key "$certificate" "$others"
+        openssl x509 -in "$1" -noout -checkend 0 >/dev/null </dev/null && _any_has _public_half_of_key "$public" "$others"
     elif printf '%s\n' "$others" | grep -Fxq -e "${1%.*}.key"; then
-        _any_has _public_half_of_key "$certificate" "$others"
+        _any_has _public_half_of_key "$public" "$others"
     fi
 }
 
@@ -24,8 +30,13 @@ _public_half_of_key() {
     openssl pkey -in "$1" -passin pass: -pubout 2>/dev/null </dev/null
 }
 
-_public_key_of_certificate() {
-    openssl x509 -in "$1" -noout -pubkey 2>/dev/null </dev/null
+# _public_key FILE: that of a certificate, or one on its own, such as sa.pub.
+_public_key() {
+    if grep -qs '^-----BEGIN PUBLIC KEY' "$1"; then
+        openssl pkey -pubin -in "$1" -pubout
+    else
+        openssl x509 -in "$1" -noout -pubkey
+    fi 2>/dev/null </dev/null
 }
 
 # _any_has FUNCTION PUBLIC_KEY FILES: does the function print this key for one of the files?

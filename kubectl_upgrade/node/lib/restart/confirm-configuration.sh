@@ -1,7 +1,7 @@
 # Stop no component that could not start again. A process stays healthy after a file that it read at its start has been damaged,
 # and then neither the new version nor a revert brings it back.
 
-include common component-health component-processes configuration-files exchange-undo key-pairs static-pod
+include common component-health component-processes configuration-files exchange-undo key-pairs kubeconfig static-pod
 
 # The last trial that has passed in this run: a line with its arguments, and then the output of hash_files for its configuration.
 passed_trial=$UPGRADE_CP_KEEP/passed-trial
@@ -81,15 +81,18 @@ confirm_configuration() {
     local changed files hashes
     # A file may change again while it is validated.
     for _ in 1 2 3; do
+        hashes=$(_live_files "$@" | hash_files)
+        if [ -e "$UPGRADE_CP_KEEP/validated" ] && ! printf '%s\n' "$hashes" | grep -Fxvqf "$UPGRADE_CP_KEEP/validated"; then
+            return 0
+        fi
         changed=$(changed_since_start "$@")
-        [ -n "$changed" ] || return 0
+        if [ -z "$changed" ]; then
+            _record_proven_files "$hashes" "$@"
+            return 0
+        fi
         files=$(printf '%s\n' "$changed" | cut -d ' ' -f 2- | comma_list)
         if in_recovery; then
             warn "these files have changed since the control plane started, and are not validated: $files"
-            return 0
-        fi
-        hashes=$(_live_files "$@" | hash_files)
-        if [ -e "$UPGRADE_CP_KEEP/validated" ] && ! printf '%s\n' "$hashes" | grep -Fxvqf "$UPGRADE_CP_KEEP/validated"; then
             return 0
         fi
         info "checking that the control plane could start again, because these files have changed since it started: $files"
@@ -97,6 +100,17 @@ confirm_configuration() {
         printf '%s\n' "$hashes" | save_state validated || exit 1
     done
     fail "these files keep changing, so they cannot be validated: $files" "pause whatever writes them, then apply again"
+}
+
+# _record_proven_files HASHES COMPONENT…: ready components prove the files that they have started with. The next attempt needs this
+# record, because an exchange changes the ctime of the old files when it links them. A lost record only costs a validation.
+_record_proven_files() {
+    local hashes="$1" component
+    shift
+    for component; do
+        { [ -n "$(pids_of "$component")" ] && is_ready "$component" 2>/dev/null; } || return 0
+    done
+    [ -z "$hashes" ] || printf '%s\n' "$hashes" 2>/dev/null >"$UPGRADE_CP_KEEP/validated"
 }
 
 # _validate CHANGED: let the components themselves judge the files. Where they cannot, each file needs other evidence.
@@ -111,12 +125,26 @@ _validate() {
         return
     fi
     while read -r component path; do
-        _has_passed_trial "$path" || _live_files "$component" | is_usable_pem "$path" ||
+        _has_passed_trial "$path" || _is_usable "$component" "$path" ||
             _fail_unvalidated "$component" "$path" "$(last_line "$output")"
     done <<END
 $1
 END
     info "these files are valid"
+}
+
+# _is_usable COMPONENT PATH: validate a file without starting the component.
+_is_usable() {
+    local code answer
+    # shellcheck disable=SC2046 # a list of words
+    case $2 in
+        # A running kubelet restarts the component by itself if its pod has really changed.
+        "$manifests/$1.yaml") [ "$(kubelet_property ActiveState)" = active ] ;;
+        "/etc/kubernetes/${1#kube-}.conf")
+            ! lacks_client_certificate "$2" && call_api "${2##*/}" "$(kubeconfig_value "$2" server)/api"
+            ;;
+        *) _live_files $(local_components) | is_usable_pem "$2" ;;
+    esac
 }
 
 # _require_tried_encryption CHANGED: an API server without a key for its data starts on an empty etcd, but never becomes ready on the
