@@ -13,10 +13,12 @@ SCENARIOS = {
     "defragment-etcd": "test_repair.py::test_a_full_database",
     "disarm-etcd-alarms": "test_repair.py::test_a_full_database",
     "delete-nodes": "test_repair.py::test_a_control_plane_that_is_gone_is_replaced",
+    "end-replacement": "test_killed_action.py::test_abort_announces_a_revert_and_waits_for_it",
     "issue-kubelet-certificates": "test_repair.py::test_expired_certificates",
     "renew-kubelet-certificate": "test_repair.py::test_expired_certificates",
     "remove-restored-locks": "test_repair.py::test_two_restores_of_a_backup_during_an_unfinished_upgrade",
     "test-write": "test_repair.py::test_one_broken_member",
+    "try-restart": "test_broken_files.py::test_a_reboot_stops_for_a_damaged_key_but_not_for_rotated_certificates",
     "wait-api-server": "test_repair.py::test_one_broken_member",
 }
 # These name actions without running them, or only pass invalid arguments.
