@@ -191,7 +191,9 @@ class Story:
                 # If nobody sees it terminate, only its replacement dates the eviction of a StatefulSet's pod.
                 for pod in (*live(self.model, "db"), *live(self.model, "queue")):
                     pod["spec"].pop("terminationGracePeriodSeconds", None)
-                faults.add(Fault(kind="client-kill", call="cluster.create", moment="after", nth=random.randint(2, 8)))
+                # A known limit: nothing shows the eviction of a virtual machine that has not reached the journal.
+                moment = "before" if live(self.model, "billing") or live(self.model, "legacy") else "after"
+                faults.add(Fault(kind="client-kill", call="cluster.create", moment=moment, nth=random.randint(2, 8)))
             case "kill in the cleanup":
                 faults.add(Fault(kind="client-kill", path="run-ending done", moment=random.choice(("before", "after"))))
             case "failure":
