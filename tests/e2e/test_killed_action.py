@@ -25,9 +25,11 @@ OLD, NEW = (str(version) for version in (DOWNLOADED_HOP["version"], *DOWNLOADED_
 IS_PAUSED = "ps -C kubelet -o stat= | grep -q T"
 PROCESSES = "for name in kubelet etcd kube-apiserver kube-controller kube-scheduler; do pgrep -x $name; done"
 RESUME_UNITS = "ls /etc/systemd/system | grep upgrade-cp-resume || true"
+# edits the staged manifest while the old components stop
 BREAK_SCHEDULER = """
-sed -i 's/^    - kube-scheduler$/&\\n    - --no-such-flag/' /etc/kubernetes/manifests/kube-scheduler.yaml
-pkill -KILL -x kube-scheduler || true
+until [ -e /var/lib/upgrade-cp/keep-*/exchange/open ]; do sleep 0.05; done
+cd /etc/kubernetes/manifests
+sed -i 's/^    - kube-scheduler$/&\\n    - --no-such-flag/' .upgrade-cp-new-kube-scheduler.yaml
 """
 # The node controller needs up to 50 s to notice a kubelet that does not report.
 GRACE_SECONDS = 70
@@ -64,14 +66,14 @@ def start_and_kill_client(operator, plan, action):
     client.communicate()
 
 
-def kill_in_pause(lab, meanwhile=""):
+def kill_in_pause(lab, before=""):
     """Kill the action's unit while the kubelet is paused, and check that the kubelet continues within 35 s."""
     script = f"""
+        {before}
         until {IS_PAUSED}; do sleep 0.05; done
         systemctl kill --signal=KILL 'upgrade-cp-????????-*'
         killed=$(date +%s.%N)
         {IS_PAUSED} || {{ echo 'the pause has ended before the kill'; exit 1; }}
-        {meanwhile}
         while {IS_PAUSED} && [ $(($(date +%s) - ${{killed%.*}})) -lt 60 ]; do sleep 0.1; done
         echo $killed $(date +%s.%N)
     """
@@ -124,7 +126,6 @@ def test_abort_announces_a_revert_and_waits_for_it(lab, operator):
 
 def test_applications_keep_serving_and_apply_finishes_without_another_restart(lab, operator):
     plan = planned(operator, "--no-drain")
-    show(f"the plan after the revert has {plan.read_text().count('manifests-as-rendered')} findings about manifests")
     began = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     with small_site.probing(lab) as requests:
         start_and_kill_client(operator, plan, "replace-control-plane")

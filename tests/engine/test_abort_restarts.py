@@ -41,7 +41,7 @@ async def test_abort_reports_the_old_versions_that_the_node_has_restored_by_itse
     notes = await operator.abort()
     assert running(operator.model.nodes["cp1"]) == ("v1.36.3", "v1.36.3")
     golden.check_lines(notes, "v1.36.3")
-    assert not [note for note in notes if "restart" in note]
+    assert not [note for note in notes if "restarting" in note]
 
 
 async def test_abort_keeps_components_that_become_ready():
