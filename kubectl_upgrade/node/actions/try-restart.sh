@@ -12,7 +12,7 @@ check_argument COMPONENT "${1-}" 'etcd|kube-(apiserver|controller-manager|schedu
 version=$(manifest_tag kube-apiserver)
 backup=
 emulated=
-without_trial="restart that component yourself, and apply again"
+without_trial="make sure that the changed files are correct, or the component will not come back; then restart it yourself, and apply again"
 umask 077
 
 not_tried() {
