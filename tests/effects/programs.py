@@ -72,7 +72,7 @@ def program_of(words: list[str]) -> str:
     name = PurePath(words[0]).name
     if name == "exe":
         return "containerd"
-    return found[1] if (found := re.match(r"(?:\.upgrade-cp-new-)?(kubelet|kubeadm|kubectl)\b", name)) else name
+    return found[1] if (found := re.match(r"(?:\.upgrade-cp-(?:new|old)-)?(kubelet|kubeadm|kubectl)\b", name)) else name
 
 
 def is_read_only(words: list[str]) -> bool:
