@@ -14,6 +14,7 @@ from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.report.node_scripts import node_scripts
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT
 from tests.support.operator import Operator
 from tests.support.plan_edits import PLANS
 from tools.shell_files import NODE, scripts_in
@@ -33,6 +34,7 @@ def example(name):
         pytest.param("three-control-planes", "install.sh", id="piped to the node"),
         pytest.param("three-control-planes", "facts/etcd.sh", id="a fact"),
         pytest.param("rollback", "actions/cancel-etcd-downgrade.sh", id="run by abort"),
+        pytest.param("three-control-planes", "actions/end-replacement.sh", id="run by abort after an interruption"),
         pytest.param("repair/lost-quorum", "actions/listen-on-etcd-ports.sh", id="between the steps of a repair"),
         pytest.param("repair/lost-quorum", "actions/test-write.sh", id="after a repair"),
     ],
@@ -55,7 +57,7 @@ def test_a_workers_certificate_is_issued_on_a_control_plane():
 
 def test_every_script_follows_from_the_declaration_of_some_step():
     declared = {action for step in STEPS.values() for action in (*actions_run(step), step.ABORT_ACTION) if action}
-    declared.update(repair_steps.STEPS)
+    declared.update([*repair_steps.STEPS, KEEP_REPLACEMENT.name])
     declared.update(step.control_plane_action.name for step in repair_steps.STEPS.values() if step.control_plane_action)
     shown = node.scripts_for(declared, facts=node.fact_names(), families=FAMILIES)
     assert SCRIPTS.keys() - shown.keys() == {"actions/remove-backups.sh"}  # `backups` runs it, without a plan

@@ -90,7 +90,9 @@ def test_every_format_says_for_how_long_figures_are_missing(interrupted_run: Sim
     report = interrupted_run.report()
     golden.check_lines(markdown_of(report), "not measured")
     assert not_measured(report.unmeasured) in html_of(report)
-    missing = {period["reason"]: period["seconds"] for period in json.loads(json_of(report))["unmeasured"]}
+    periods = json.loads(json_of(report))["unmeasured"]
+    # an apply that stops looks at the workloads once more, after its probe has ended
+    missing = {period["reason"]: period["seconds"] for period in periods if period["seconds"] >= 1}
     assert missing == pytest.approx({"client interrupted": 3620, "between applies": 3620}, abs=20)
 
 
