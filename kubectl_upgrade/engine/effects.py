@@ -10,8 +10,8 @@ def effects_of_engine(plan: Plan) -> Effects:
     yield command("systemd-run --unit=upgrade-cp-* /bin/sh *", "each step's script")
     yield from only(
         "while a script suspends something",
-        file("/etc/systemd/system/*upgrade-cp-resume-*.service", "resumes it if the script is killed"),
-        command("systemctl {restart,stop} upgrade-cp-resume-*.service"),
+        file("/etc/systemd/system/*resume-upgrade-cp-*.service", "resumes it if the script is killed"),
+        command("systemctl {restart,stop} resume-upgrade-cp-*.service"),
     )
     yield file("{/var/lib/upgrade-cp/,/run/upgrade-cp-*}", "scripts, records, downloads")
     yield file("{*/.upgrade-cp-*,*.upgrade-cp}", "copies beside a replaced file")

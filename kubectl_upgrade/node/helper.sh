@@ -238,7 +238,7 @@ exempt_from_needrestart() {
     if [ -d "${needrestart_exception%/*}" ] && [ ! -e "$needrestart_exception" ]; then
         # shellcheck disable=SC2016 # Perl code
         (umask 022 && write_durably "$needrestart_exception" '# Written by kubectl upgrade-cp, and removed when its run ends.
-push @{$nrconf{blacklist_rc}}, qr(^upgrade-cp-);') 2>/dev/null
+push @{$nrconf{blacklist_rc}}, qr(^(resume-)?upgrade-cp-);') 2>/dev/null
     fi
 }
 

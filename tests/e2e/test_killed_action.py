@@ -24,7 +24,7 @@ SCENARIO = {
 OLD, NEW = (str(version) for version in (DOWNLOADED_HOP["version"], *DOWNLOADED_HOP["also"]))
 IS_PAUSED = "ps -C kubelet -o stat= | grep -q T"
 PROCESSES = "for name in kubelet etcd kube-apiserver kube-controller kube-scheduler; do pgrep -x $name; done"
-RESUME_UNITS = "ls /etc/systemd/system | grep upgrade-cp-resume || true"
+RESUME_UNITS = "ls /etc/systemd/system | grep resume-upgrade-cp || true"
 # edits the staged manifest while the old components stop
 BREAK_SCHEDULER = """
 until [ -e /var/lib/upgrade-cp/keep-*/exchange/open ]; do sleep 0.05; done
@@ -133,7 +133,7 @@ def test_applications_keep_serving_and_apply_finishes_without_another_restart(la
         end = time.monotonic() + GRACE_SECONDS
         await_resumed(lab)
         until("the node controller's grace period", 2 * GRACE_SECONDS, lambda: "it lasts" * (time.monotonic() < end))
-    show(lab.run("cp1", "journalctl -u upgrade-cp-resume-replacement -n 8 -o short-precise").out)
+    show(lab.run("cp1", "journalctl -u resume-upgrade-cp-replacement -n 8 -o short-precise").out)
     for name, result in requests.items():
         figure(f"killed-action-{name}-failed", len(result.failures), f"of {result.sent}", "0")
     processes = lab.run("cp1", PROCESSES).out

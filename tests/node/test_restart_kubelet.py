@@ -217,7 +217,7 @@ mkdir -p "${{log%/*}}" /var/log/pods/kube-system_kms-cp1_{UID} && touch "$log" /
 trap 'echo plugin exits >>/unit/calls; exit' TERM
 mount --bind "$log" /termination-log && touch /up && while :; do /usr/bin/sleep 0.05; done
 """
-RESUME = "upgrade-cp-resume-kubelet.service"
+RESUME = "resume-upgrade-cp-kubelet.service"
 
 
 @pytest.mark.parametrize(

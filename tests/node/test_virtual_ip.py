@@ -34,7 +34,7 @@ case "$*" in
     "show keepalived"*) [ -e /keepalived ] && echo running || echo dead ;;
     "stop keepalived") rm /keepalived ;;
     "start keepalived") [ -e /var/lib/upgrade-cp/resume-virtual-ip/suspended ] || touch /keepalived ;;
-    "restart upgrade-cp-resume-virtual-ip.service") [ ! -e /no-unit ] ;;
+    "restart resume-upgrade-cp-virtual-ip.service") [ ! -e /no-unit ] ;;
     is-system-running) cat /system ;;
 esac
 """

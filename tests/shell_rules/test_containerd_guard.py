@@ -4,7 +4,7 @@ import pytest
 
 GUARD = "/var/lib/upgrade-cp/containerd"
 UNITS = "/etc/systemd/system"
-UNIT = "upgrade-cp-resume-containerd.service"
+UNIT = "resume-upgrade-cp-containerd.service"
 REPLACED = "start_guard && set_restore_point && exchange_files"
 RELOAD = "systemctl daemon-reload"
 ASK = "systemctl is-system-running"

@@ -157,7 +157,7 @@ def test_which_components_restart(shell, path, state, restarting):
         ("3.6.9-0", "unidentified_component() { echo $2; }", "", "kube-apiserver"),
         ("3.6.9-0", ":", "before_etcd_stops", "cp2-is-down"),
         ("3.7.0-0", ":", "keep_after_power_cut *", f"{EXCHANGE}/files"),
-        ("3.6.9-0", ":", "begin_suspension *", "upgrade-cp-resume-replacement"),
+        ("3.6.9-0", ":", "begin_suspension *", "resume-upgrade-cp-replacement"),
         ("3.5.9-0", ":", "", "allow-etcd-downgrade"),
     ],
     ids=["foreign process", "no quorum", "full disk", "no unit", "unprepared downgrade"],

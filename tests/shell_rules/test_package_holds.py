@@ -3,7 +3,7 @@
 import pytest
 
 UNITS = "/etc/systemd/system"
-WATCH = f"$(sed -n 's/^ExecStart=//p' {UNITS}/*.wants/upgrade-cp-resume-holds.service)"
+WATCH = f"$(sed -n 's/^ExecStart=//p' {UNITS}/*.wants/resume-upgrade-cp-holds.service)"
 INSTALL = "record_holds; echo install kubelet >/selections"
 
 

@@ -5,7 +5,7 @@ import pytest
 from tests.shell_rules.shell import KEEP
 
 UNITS = "/etc/systemd/system"
-UNIT = "upgrade-cp-resume-pump.service"
+UNIT = "resume-upgrade-cp-pump.service"
 DIRECTORY = "/var/lib/upgrade-cp/resume-pump"
 BEGIN = "begin_suspension pump start_pump"
 RESTART, STOP = (f"systemctl {verb} {UNIT}" for verb in ("restart", "stop"))

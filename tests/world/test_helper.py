@@ -108,7 +108,8 @@ def test_needrestart_ignores_the_units_until_the_node_is_released(node: LocalNod
     # needrestart evaluates the file, and then matches each unit in this way
     code = r"""our %nrconf = (blacklist_rc => []); do shift or die;
         for my $rc (@ARGV) { print "$rc\n" unless grep { $rc =~ /$_/ } @{$nrconf{blacklist_rc}} }"""
-    restarted = subprocess.check_output(["perl", "-e", code, exception, f"{UNIT}.service", "cron.service"], text=True)
+    units = (f"{UNIT}.service", "resume-upgrade-cp-kubelet.service", "cron.service")
+    restarted = subprocess.check_output(["perl", "-e", code, exception, *units], text=True)
     assert restarted.split() == ["cron.service"]
     assert answer(node, "release", RUN, "1", OWNER) == "released"
     assert not list(directory.iterdir())

@@ -132,7 +132,7 @@ if ! { service_quorum_holds && before_etcd_stops; }; then
 fi
 if ! { start_guard && systemctl stop kubelet; }; then
     restore_and_remove_guard
-    fail "cannot start upgrade-cp-resume-containerd.service and stop the kubelet" "$fix_error_above"
+    fail "cannot start resume-upgrade-cp-containerd.service and stop the kubelet" "$fix_error_above"
 fi
 take_baseline
 info "replacing containerd $old_version with $version"

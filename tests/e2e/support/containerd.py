@@ -11,7 +11,7 @@ from tests.lab.lab import NODES
 from tests.lab.maintenance import booting_again, offer_updates
 
 CONFIG = "/etc/containerd/config.toml"
-LEFTOVERS = "find /usr /etc -name '.upgrade-cp*' -o -name 'upgrade-cp-resume-*'"
+LEFTOVERS = "find /usr /etc -name '.upgrade-cp*' -o -name 'resume-upgrade-cp-*'"
 
 
 @contextmanager

@@ -1,10 +1,11 @@
 # Let systemd resume what an action has suspended, if that action fails, is killed or reboots the node.
 #
 # An action calls begin_suspension before it stops, pauses or hides something, and end_suspension once it has resumed that itself. In
-# between, the unit upgrade-cp-resume-NAME waits for the action to exit, and then runs the function that resumes it. The suspension's
+# between, the unit resume-upgrade-cp-NAME waits for the action to exit, and then runs the function that resumes it. The suspension's
 # directory has its own links to the action's libraries, because the bundle is removed at the end of a run, and these files:
 #   open        BOOT PID START of the action that is responsible, and then its run's directory
 #   resume.sh   what the unit runs
+# The unit's name does not start like those of actions, so that `systemctl stop 'upgrade-cp-*'` leaves it running.
 
 include exchange-undo files
 
@@ -37,14 +38,14 @@ take_over_suspension() {
         return 0
     fi
     # The restart interrupts a unit that has begun its work, unless that has just finished.
-    _claim_suspension "$1" && systemctl restart "upgrade-cp-resume-$1.service" </dev/null 2>/dev/null && _has_resume_unit "$1"
+    _claim_suspension "$1" && systemctl restart "resume-upgrade-cp-$1.service" </dev/null 2>/dev/null && _has_resume_unit "$1"
 }
 
 # end_suspension NAME
 end_suspension() {
     [ -e "$(suspension_directory "$1")" ] || return 0
     _remove_resume_unit "$1"
-    systemctl stop "upgrade-cp-resume-$1.service" </dev/null 2>/dev/null
+    systemctl stop "resume-upgrade-cp-$1.service" </dev/null 2>/dev/null
     return 0
 }
 
@@ -60,12 +61,12 @@ _claim_suspension() {
 
 # The link that enables the unit is created last, and removed first. A unit whose directory somebody has deleted can resume nothing.
 _has_resume_unit() {
-    [ -h "$_enabled_units/upgrade-cp-resume-$1.service" ] && [ -e "$(suspension_directory "$1")/open" ]
+    [ -h "$_enabled_units/resume-upgrade-cp-$1.service" ] && [ -e "$(suspension_directory "$1")/open" ]
 }
 
 # _install_resume_unit NAME FUNCTION [early]: systemd loads a new unit on demand, so this needs no daemon-reload.
 _install_resume_unit() {
-    local unit="upgrade-cp-resume-$1.service" directory libraries
+    local unit="resume-upgrade-cp-$1.service" directory libraries
     directory=$(suspension_directory "$1")
     # shellcheck disable=SC2086 # a list of words
     libraries=$(printf '%s.sh ' include action $included)
@@ -103,8 +104,8 @@ UNIT
 
 # /etc and /var may be different file systems, so without the flush a power cut could leave an enabled unit without its script.
 _remove_resume_unit() {
-    if rm "$_enabled_units/upgrade-cp-resume-$1.service" 2>/dev/null; then flush "$_enabled_units"; fi
-    rm -f "$_system_units/upgrade-cp-resume-$1.service"
+    if rm "$_enabled_units/resume-upgrade-cp-$1.service" 2>/dev/null; then flush "$_enabled_units"; fi
+    rm -f "$_system_units/resume-upgrade-cp-$1.service"
     rm -rf "$(suspension_directory "$1")"
 }
 

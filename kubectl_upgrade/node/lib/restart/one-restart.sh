@@ -126,7 +126,7 @@ _restart_with_new_files() {
 
     # Restart. The recorded hashes of the manifests become invalid, and the quorum is checked once more just before etcd stops.
     begin_suspension replacement finish_interrupted_restart ||
-        _abandon "cannot start upgrade-cp-resume-replacement.service" "$fix_error_above"
+        _abandon "cannot start resume-upgrade-cp-replacement.service" "$fix_error_above"
     rm -f "$UPGRADE_CP_KEEP/manifests"
     open_exchange # from here on, the node is disrupted
     _stop_kubelet_and_components

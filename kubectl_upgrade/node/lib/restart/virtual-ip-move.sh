@@ -84,7 +84,7 @@ _resume() {
         end_suspension virtual-ip
         return
     fi
-    warn "cannot start kube-vip or keepalived again: $output. The node keeps trying: journalctl -u upgrade-cp-resume-virtual-ip"
+    warn "cannot start kube-vip or keepalived again: $output. The node keeps trying: journalctl -u resume-upgrade-cp-virtual-ip"
     return 1
 }
 
