@@ -9,6 +9,7 @@ import pytest
 from kubectl_upgrade.cli.commands.status import lines
 from kubectl_upgrade.cli.main import keep_traceback
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.operations.down_now import DownNow
 from kubectl_upgrade.operations.status import NodeStatus, Status
 from kubectl_upgrade.operations.status_answer import Answer
 
@@ -54,10 +55,12 @@ def test_foreign_text_adds_no_lines_to_status(text: str) -> None:
         plan=text,
         ours=False,
         nodes=(node,),
+        down=(DownNow(kind=text, name=text, since=text),),
         next="wait",
     )
     output = list(lines(found))
-    assert [line.split(" ")[0] for line in output] == ["Failed:", "0", "", "", "API", "run", "at", "ending", "node", ""]
+    first_words = ["Failed:", "0", "Down", "", "", "API", "run", "at", "ending", "node", ""]
+    assert [line.split(" ")[0] for line in output] == first_words
     assert all(line.isprintable() for line in output)
 
 
