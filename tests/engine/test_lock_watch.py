@@ -48,7 +48,7 @@ class SlowChecks:
         return getattr(self.world.nodes, name)
 
     async def probe(self, machine, facts):
-        if machine.name == "cp1" and "certificates" in facts:
+        if machine.name == "cp1" and "packages" in facts:
             self.count += 1
             await self.world.clock.sleep(30)
         return await self.world.nodes.probe(machine, facts)
