@@ -17,7 +17,7 @@ from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.helper import Unit
-from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node import Node, Unfinished
 from kubectl_upgrade.simulation.rollback import current_state
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
@@ -145,13 +145,18 @@ def _add_test_pod(model: ModelCluster, trace: Trace) -> None:
 
 
 def _restore_hidden_state(node: Node, trace: Trace) -> None:
-    """Set what only the action's arguments and outcome show: a backup, or fetched updates."""
+    """Set what only the action's arguments and outcome show: a backup, saved files, or fetched updates."""
     if trace.action.startswith("restore-"):
         # restore-objects runs first, so afterwards kubeadm-config has the backup's version
         earlier = _cluster_like(trace, trace.cluster_after)
         node.saved_states[trace.args[0]] = current_state(
             Action(earlier, earlier.nodes[node.name], Unit(name=UNIT, action="backup-etcd", args=(), started=0))
         )
+    if trace.action == "end-replacement":
+        # kubeadm-config still has the version of the saved files, and a revert means that a component is down
+        earlier = _cluster_like(trace, trace.cluster_before)
+        node.unfinished = replace(Unfinished.of(earlier.nodes[node.name]), started=True)
+        node.static_pods["kube-scheduler"].running = trace.args != ("revert",)
     if trace.action == "install-updates":
         node.fetched_updates = node.updates
     if trace.action == "install-containerd":
