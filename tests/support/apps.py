@@ -41,6 +41,7 @@ def restart_forever(model, pod, run_seconds, restarts=0, last_run=None):
 
     def report(state, last, *, ready):
         container = {"restartCount": restarts, "state": state, "lastState": {"terminated": last} if last else {}}
+        container["name"] = pod["spec"]["containers"][0]["name"]
         condition = {"type": "Ready", "status": str(ready), "lastTransitionTime": timestamp(model)}
         pod["status"] = {"phase": "Running", "conditions": [condition], "containerStatuses": [container]}
 
