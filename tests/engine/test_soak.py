@@ -26,7 +26,8 @@ async def test_the_pause_and_the_summary_name_an_empty_soak():
     golden.check_lines(summary, "warning", "soak", "w1")
     assert "Skipped: soak" in summary.splitlines()[-1]
     ((stored,),) = operator.model.folder.runs.values()
-    (table,) = timeline(run_report_of(stored.run, [*map(json.loads, stored.entries)]))
+    report = run_report_of(stored.run, [*map(json.loads, stored.entries)])
+    (table,) = timeline(report, report.targets)
     assert len(lines_with("\n".join(table.itertext()), "soak", "600.0 s")) == 1
 
 
