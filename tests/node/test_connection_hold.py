@@ -193,9 +193,10 @@ def test_the_hold_is_resumed_and_renewed_during_a_recovery(node, firewall):
     output = node.must(f"""{LIBRARIES}; hold=yes; remove_hold_rules
         await_components() {{
             first=$({listing})
-            while [ "$1" != 30 ] && [ "$({listing})" = "$first" ]; do sleep 0.3; done
+            waits=$((${{waits:-0}} + 1))
+            while [ "$waits" != 1 ] && [ "$({listing})" = "$first" ]; do sleep 0.3; done
             {CLIENT} {CURL} --max-time 0.7 {NODE}:6443; echo "curl $?"
-            [ "$1" != 30 ]
+            [ "$waits" != 1 ]
         }}
         recover_exchange""")
     assert lines_with(output, "curl") == [f"curl {WAITS}"] * 2

@@ -200,6 +200,7 @@ esac
 """
 
 
+ACTIVE_KUBELET = "#!/bin/sh\ncase $* in *ActiveState*) echo active ;; esac\n"
 HANDING_OVER = """\
 #!/bin/sh
 case "$*" in
@@ -233,6 +234,7 @@ def test_an_etcd_leader_steps_down_before_kubeadm_replaces_it(
     node.program("curl", "#!/bin/sh\necho process_start_time_seconds 1.7e+09\n")
     node.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 30\n")
     node.program("kubeadm", HANDING_OVER.replace("ETCD", etcd))
+    node.program("systemctl", ACTIVE_KUBELET)
     with running(node, URL):
         done = node.act(*action, "none", "none")
     assert done.code == 0, done.text
@@ -250,6 +252,7 @@ def test_an_etcd_leader_steps_down_before_only_etcd_is_replaced(node: Machine) -
     moves = "kubeadm >>/calls; sed -i s/3.6.5-0/3.6.7-0/ /etc/kubernetes/manifests/etcd.yaml"
     kubeadm = HANDING_OVER.replace("ETCD", "3.6.5-0").replace("kubeadm >>/calls", moves)
     node.program("kubeadm", kubeadm)
+    node.program("systemctl", ACTIVE_KUBELET)
     with running(node, URL):
         done = node.act("move-etcd", "v1.35.4", "3.6.7-0", "none")
     assert done.code == 0, done.text

@@ -1,6 +1,7 @@
 """A control plane node with a stand-in for a running etcd member."""
 
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -63,6 +64,8 @@ def etcd(bare: Machine) -> Iterator[Machine]:
 @contextmanager
 def running(machine: Machine, url: str, *flags: str) -> Iterator[None]:
     """Run an etcd process that advertises this address."""
+    # As on a node, the manifest is clearly older than the process, whose start time has a resolution of 10 ms.
+    time.sleep(0.3)  # noqa: TID251 - the age of the files is the condition
     program = machine.command("/opt/etcd", f"--advertise-client-urls={url}", *flags)
     with subprocess.Popen(program, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None
