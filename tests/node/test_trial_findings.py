@@ -137,6 +137,6 @@ def test_a_variable_that_only_the_kubelet_knows_is_no_wrong_setting(node):
 def test_no_control_excuses_a_fault_that_a_running_process_survives(node, error, log, code):
     node.write("/trial/kube-apiserver/log", log)
     control = f"""UPGRADE_CP_PROVEN=' kube-apiserver'; not_tried() {{ exit 0; }}
-        _start_control() {{ _in_control=yes; run_control kube-apiserver '{error}'; }}"""
+        start_control() {{ run_control kube-apiserver '{error}'; }}"""
     done = node.run(f"component=kube-apiserver; {START} {control}; run_control kube-apiserver '{error}'; exit 1")
     assert done.code == code, done.text
