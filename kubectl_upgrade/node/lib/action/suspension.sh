@@ -18,7 +18,7 @@ suspension_directory() {
 }
 
 # begin_suspension NAME FUNCTION [early]: returns 1 unless the unit is on disk and running. The unit repeats FUNCTION until it
-# succeeds. It can use the libraries that are included by now, but no variable of the action. With `early`, a booting node first
+# succeeds. It can use the libraries included so far, but no variable of the action. With `early`, a booting node first
 # calls FUNCTION with that argument, before containerd and the kubelet start.
 begin_suspension() {
     if take_over_suspension "$1"; then
