@@ -63,7 +63,6 @@ docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.checks_page
 	$(BIN)/python -m tools.commands_page
 	$(BIN)/python -m tools.steps_page
-	$(BIN)/python -m tools.compatibility_page
 	$(BIN)/python -m tools.plan_page
 	$(BIN)/python -m tools.rules_page
 	$(BIN)/python -m tools.library_index
@@ -197,7 +196,7 @@ bench-wave: dev  ## Measure the memory of `apply DIR` for 100 and 1,000 simulate
 # Reproducible builds: the same commit and Python version produce identical files.
 dist: export SOURCE_DATE_EPOCH := $(shell git log -1 --format=%ct 2>/dev/null || echo 1767225600)
 dist: export PYTHONHASHSEED := 0
-dist:  ## Build the wheel, the sdist, the standalone archive and the krew manifest (see docs/internals/releases.md)
+dist:  ## Build the wheel, the sdist, the standalone archive and the krew manifest (see CONTRIBUTING.md)
 	python=$$(tools/find-python.sh) && "$$python" -m venv --clear build/venv
 	rm -rf dist build/program
 	build/venv/bin/pip install --quiet --require-hashes --requirement release/requirements.txt

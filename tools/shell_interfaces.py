@@ -1,4 +1,4 @@
-"""Check the interfaces between the shell scripts for nodes. docs/internals/shell.md states the rules.
+"""Check the interfaces between the shell scripts for nodes. docs/internals/extending.md states the rules.
 
 Run it as `python -m tools.shell_interfaces`.
 """

@@ -1,4 +1,4 @@
-# Continues the proof for eight hours, and commits its results (see docs/internals/proof.md).
+# Continues the proof for eight hours, and commits its results (see docs/internals/testing.md).
 name: nightly
 on:
   schedule: [{cron: "23 21 * * *"}]

@@ -1,5 +1,5 @@
 # Builds and tests everything. For a tag such as v0.2.0, it then publishes the results; a run that is started by hand publishes
-# nothing (see docs/internals/releases.md).
+# nothing (see CONTRIBUTING.md).
 name: release
 on:
   push: {tags: ["v*"]}

@@ -90,7 +90,7 @@ def _old_cri_o(facts: Facts, target: Version) -> Iterator[Finding]:
 def _cri_o_advice(running: Version, target: Version) -> str:
     advice = (
         "after each minor upgrade of Kubernetes, install the matching CRI-O with a hook, between each node's drain and "
-        "a reboot (see `kubectl upgrade-cp explain guides/cri-o`)"
+        "a reboot (see `kubectl upgrade-cp explain guides/maintenance/upgrade-cri-o`)"
     )
     if running.minor < _CRI_O_REJECTS_SHORT_NAMES <= target.minor:
         advice += (

@@ -225,4 +225,4 @@ def _external_advice(version: Version) -> str:
         advice += (
             ". Before a manual upgrade to 3.6, `etcdutl check v2store` of 3.5.32 or later must pass on every member"
         )
-    return f"{advice} (see `kubectl upgrade-cp explain guides/external-etcd`)"
+    return f"{advice} (see `kubectl upgrade-cp explain guides/maintenance/upgrade-an-external-etcd`)"

@@ -12,7 +12,7 @@ from kubectl_upgrade.rules import rules_up_to
 from kubectl_upgrade.rules.rule_types import DeprecatedProxyMode
 
 _EDIT = "kubectl -n kube-system edit cm kube-proxy"
-_GUIDE = "`kubectl upgrade-cp explain guides/ipvs`"
+_GUIDE = "`kubectl upgrade-cp explain guides/maintenance/migrate-kube-proxy-from-ipvs`"
 
 
 @Check(

@@ -81,7 +81,7 @@ def _control_plane(group: DeploymentObject, plane: ControlPlaneObject, target: V
         yield Finding(
             Level.BLOCKER,
             f"{stuck}, because its Cluster's controlPlaneRef names {plane}, which does not exist",
-            fix="create that object (see `kubectl upgrade-cp explain guides/machine-deployments`)",
+            fix="create that object (see `kubectl upgrade-cp explain guides/workers/machinedeployments`)",
         )
     elif plane.version and target.minors_above(plane.version) > 0 and group.skew_checks and not group.topology:
         checks = ",".join((*group.skipped_checks, *group.skew_checks))
@@ -179,7 +179,8 @@ def _undrained(group: DeploymentObject, cluster: ClusterObject) -> Iterator[Find
             f"Cluster API replaces the Machines of MachineDeployment {group} without draining or deleting their Nodes, "
             f"because {why}",
             fix="point the Cluster's controlPlaneRef at an object whose status.externalManagedControlPlane is true "
-            "(see `kubectl upgrade-cp explain guides/machine-deployments`), or drain and delete the Nodes yourself",
+            "(see `kubectl upgrade-cp explain guides/workers/machinedeployments`), "
+            "or drain and delete the Nodes yourself",
         )
 
 

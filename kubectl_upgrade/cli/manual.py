@@ -19,9 +19,9 @@ def titles() -> dict[str, str]:
     return {page: _blocks(page)[0].removeprefix("# ") for page in _PAGES}
 
 
-def definitions(page: str) -> dict[str, str]:
-    """The meaning of each name in the first table of a page, such as the glossary."""
-    table = next(block for block in _blocks(page) if block.startswith("|"))
+def definitions(page: str, section: str = "") -> dict[str, str]:
+    """The meaning of each name in the first table of a page or section, such as the glossary."""
+    table = next(block for block in _section(_blocks(page), section) if block.startswith("|"))
     return {name.strip("`").replace(" ", "-"): meaning for name, meaning in _rows(table)[1:]}
 
 

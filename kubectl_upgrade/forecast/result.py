@@ -28,7 +28,7 @@ _LINES_PER_WORKLOAD = 4
 
 
 class Effect(NamedTuple):
-    """What the drain of one node does to a workload. docs/reference/forecast.md explains each kind."""
+    """What the drain of one node does to a workload. docs/guides/stages.md explains each kind."""
 
     kind: Kind
     node: str = ""

@@ -13,7 +13,7 @@ KUBERNETES_BINARIES = ("kubeadm", "kubelet", "kubectl")
 DEPENDENCIES = ("cri-tools", "kubernetes-cni")
 IN_AN_AIR_GAP = (
     "if the nodes have no internet access or mirror, use `kubectl upgrade-cp download` and --downloads-dir (see "
-    "`kubectl upgrade-cp explain guides/air-gap`)"
+    "`kubectl upgrade-cp explain guides/packages/air-gapped-clusters`)"
 )
 DOWNLOAD_AGAIN = (
     "create a plan for this version, run `kubectl upgrade-cp download PLAN DIR` with it on a connected machine, and "

@@ -8,7 +8,7 @@ from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.node_state import is_node_name
 
-# docs/guides/recovery.md or docs/reference/repairs.md describes each one
+# docs/guides/recovery.md describes each one
 Check = Literal[
     "cluster-identity",
     "node-clock",

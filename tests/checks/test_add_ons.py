@@ -153,5 +153,5 @@ def test_the_controllers_that_create_machines_must_support_the_target(image):
 )
 def test_the_advice_for_cri_o_has_a_reboot_and_warns_before_short_names_are_rejected(running, target, short_names):
     (found,) = findings_of(sample_facts(nodes={"w1": {"runtime": f"cri-o://{running}"}}), "add-ons", target)
-    assert all(word in found.fix for word in ("hook", "reboot", "guides/cri-o"))
+    assert all(word in found.fix for word in ("hook", "reboot", "guides/maintenance/upgrade-cri-o"))
     assert ("short" in found.fix) is short_names

@@ -106,4 +106,6 @@ def test_an_unfinished_migration_blocks_only_an_upgrade_of_kube_proxy(target, pl
 def test_the_advice_leads_to_the_guide():
     facts = with_system(cluster("ipvs"), "w1", kube_proxy_mode="nftables")
     found = findings_of(facts, "kube-proxy-mode", "v1.35.4")
-    golden.check_lines("\n".join(f"{one.message}; {one.fix}" for one in found), "guides/ipvs")
+    golden.check_lines(
+        "\n".join(f"{one.message}; {one.fix}" for one in found), "guides/maintenance/migrate-kube-proxy-from-ipvs"
+    )

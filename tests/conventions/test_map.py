@@ -1,4 +1,4 @@
-"""tests/README.md describes every directory of tests."""
+"""docs/internals/testing.md describes every directory of tests."""
 
 import re
 from pathlib import Path
@@ -14,4 +14,4 @@ def has_sources(directory):
 def test_the_map_has_one_row_for_each_directory():
     rows = re.findall(r"^\| `(\w+)/` \|", (TESTS / "README.md").read_text(), re.MULTILINE)
     directories = [path.name for path in TESTS.glob("[a-z]*") if path.is_dir() and has_sources(path)]
-    assert sorted(rows) == sorted(directories), "Update the tables in tests/README.md."
+    assert sorted(rows) == sorted(directories), "Update the tables in docs/internals/testing.md."

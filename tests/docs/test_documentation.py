@@ -11,9 +11,9 @@ import pytest
 from kubectl_upgrade.cli.app import COMMANDS, command
 from kubectl_upgrade.model import errors
 from kubectl_upgrade.rules import known_minors
-from kubectl_upgrade.steps import CURRENT_STEPS, RETIRED_STEPS
+from kubectl_upgrade.steps import CURRENT_STEPS
 from tests.cli.program import run_program
-from tools import commands_page, compatibility_page, plan_page, rules_page, steps_page
+from tools import commands_page, plan_page, rules_page, steps_page
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -25,7 +25,7 @@ CONSOLE = [
 ]
 
 
-@pytest.mark.parametrize("made", [commands_page, compatibility_page, plan_page, rules_page, steps_page])
+@pytest.mark.parametrize("made", [commands_page, plan_page, rules_page, steps_page])
 def test_generated_pages_are_current(made: ModuleType) -> None:
     assert made.PUBLISHED.read_text() == made.page(), "run make docs"
 
@@ -38,7 +38,6 @@ def test_the_page_of_commands_has_every_flag_that_is_meant_to_be_used() -> None:
 
 def test_every_step_and_minor_has_its_section() -> None:
     assert re.findall(r"^## (.+)$", steps_page.page(), re.MULTILINE) == [*CURRENT_STEPS]
-    assert re.findall(r"^### (.+)$", compatibility_page.page(), re.MULTILINE) == [*RETIRED_STEPS]
     assert re.findall(r"^## (.+)$", rules_page.page(), re.MULTILINE) == [*reversed(known_minors())]
 
 
@@ -130,7 +129,7 @@ def test_the_roles_can_still_be_applied_from_the_path_that_earlier_commits_print
 
 
 def test_the_table_of_exit_codes_has_the_code_of_every_error() -> None:
-    listed = re.findall(r"^\| (\d+) \|", (DOCS / "reference/exit-codes.md").read_text(), re.MULTILINE)
+    listed = re.findall(r"^\| (\d+) \|", (DOCS / "reference/output.md").read_text(), re.MULTILINE)
     kinds = [one for one in vars(errors).values() if isinstance(one, type) and issubclass(one, errors.UpgradeError)]
     assert len(kinds) > 5
     assert [kind.__name__ for kind in kinds if str(kind.exit_code) not in listed] == []

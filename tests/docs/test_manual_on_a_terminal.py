@@ -52,7 +52,7 @@ def test_a_comment_in_an_example_is_not_a_heading(explained):
 
 
 def test_a_row_of_a_table_names_its_columns(explained):
-    assert "- Code: 70\n  Meaning: `diff` has a bug.\n  What to do: " in explained("reference/exit-codes")
+    assert "- Code: 70\n  Meaning: `diff` has a bug.\n  What to do: " in explained("reference/output/exit-codes")
 
 
 @pytest.mark.parametrize(
@@ -60,8 +60,8 @@ def test_a_row_of_a_table_names_its_columns(explained):
     [
         ("troubleshooting", "guides/troubleshooting"),
         ("docs/guides/install.md#uninstall", "guides/install/uninstall"),
-        ("docs/machine-deployments.md", "guides/machine-deployments"),
-        ("docs/reference/policy-file.md", "reference/policy-file"),
+        ("docs/machine-deployments.md", "guides/workers/machinedeployments"),
+        ("docs/guides/policy.md", "guides/policy/the-policy-file"),
     ],
 )
 def test_short_names_and_the_paths_in_stored_plans_lead_to_the_page(explained, typed, name):

@@ -1,4 +1,4 @@
-# Written by `make proof`; see docs/internals/proof.md. Each item has its runs, oldest first.
+# Written by `make proof`; see docs/internals/testing.md. Each item has its runs, oldest first.
 # `code` is a hash of the product's code, and `cluster` is a hash of the clusters that the scenario declared.
 carried:
 - old: b0f8c8720638

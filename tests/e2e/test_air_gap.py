@@ -1,4 +1,4 @@
-"""Follows docs/guides/air-gap.md. The lab's repository and registry run only during `download`."""
+"""Follows docs/guides/packages.md. The lab's repository and registry run only during `download`."""
 
 import shlex
 import subprocess

@@ -1,4 +1,4 @@
-"""Follows docs/guides/ipvs.md on a virtual machine. Each test continues where the previous one has ended.
+"""Follows docs/guides/maintenance.md on a virtual machine. Each test continues where the previous one has ended.
 
 The control plane node is a container, whose kube-proxy stays in iptables mode; support/ipvs.py explains how.
 """

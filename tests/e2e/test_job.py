@@ -43,7 +43,7 @@ LIMIT = 1200
 
 @dataclass(frozen=True)
 class Runner:
-    """A cluster with the Secret and the ConfigMap of docs/guides/campaigns.md, in a namespace for restricted pods."""
+    """A cluster with the Secret and the ConfigMap of docs/guides/fleets.md, in a namespace for restricted pods."""
 
     cluster: Cluster
     digest: str

@@ -220,7 +220,7 @@ async def test_somebody_elses_run_is_ended_with_its_plan(operator: Operator) -> 
 @pytest.mark.slow
 @pytest.mark.parametrize("kill", KILLS)
 async def test_a_run_whose_plan_is_lost_is_ended_with_a_substitute(operator: Operator, kill: str) -> None:
-    """The procedure in docs/guides/take-over.md."""
+    """The procedure in docs/guides/troubleshooting.md."""
     await operator.plan_and_crash(KILLS[kill])
     await asyncio.sleep(600)  # running actions end
     successor, run = operator.successor(), await operator.run_id()

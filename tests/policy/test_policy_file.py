@@ -23,7 +23,7 @@ from tests.support.label_pools import HEADER, choices_of, policy_choices, write_
 ROOT = Path(__file__).parents[2]
 EXAMPLE = (ROOT / "plans/policy/upgrade.yaml").read_text()
 GUIDE = (ROOT / "docs/guides/policy.md").read_text()
-REFERENCE = (ROOT / "docs/reference/policy-file.md").read_text()
+REFERENCE = (ROOT / "docs/guides/policy.md").read_text()
 WAIVER = "waivers: [{check: cgroup-v1, reason: soon, until: 2999-01-31}]"
 # the text of a policy → the flags that mean the same
 SAME = {

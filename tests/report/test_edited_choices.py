@@ -165,6 +165,6 @@ def test_a_warning_names_a_field_as_new_plans_do():
 
 def test_the_manual_lists_every_harmless_edit():
     section = (
-        (PLANS.parent / "docs/reference/warnings.md").read_text().partition("## Harmless edits")[2].partition("\n#")[0]
+        (PLANS.parent / "docs/reference/plan-file.md").read_text().partition("## Harmless edits")[2].partition("\n#")[0]
     )
     assert {field for field in HARMLESS if f"`{field}" not in section} == set()

@@ -161,5 +161,5 @@ def test_a_check_still_makes_each_promise_in_these_words(words):
 
 
 def test_the_manual_describes_every_warning():
-    page = (PLANS.parent / "docs/reference/warnings.md").read_text()
+    page = (PLANS.parent / "docs/reference/plan-file.md").read_text()
     assert [kind for kind in KINDS if f"| `{kind}" not in page] == []

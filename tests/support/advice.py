@@ -4,7 +4,7 @@ import re
 import shlex
 from pathlib import Path
 
-_TAKE_OVER = Path(__file__).parents[2] / "docs/guides/take-over.md"
+_TAKE_OVER = Path(__file__).parents[2] / "docs/guides/troubleshooting.md"
 
 
 def printed_commands(message):

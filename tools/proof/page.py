@@ -12,7 +12,7 @@ from tools.proof.items import Item, item_of, read_suites
 from tools.proof.results import Results, read_results
 from tools.proof.scenarios import RUN_ONCE, TRAITS, Scenario, read_scenarios
 
-PAGE = Path("docs/internals/test-results.md")
+PAGE = Path("docs/reference/tested.md")
 SUMMARY = Path("docs/reference/tested.md")
 PUBLISHED = (PAGE, SUMMARY, Path("README.md"))
 GENERATED = re.compile(r"<!-- generated: ([\w-]+) -->\n.*?<!-- end -->", re.DOTALL)

@@ -10,7 +10,7 @@ from tools.proof.items import Item
 
 RESULTS = Path("tests/e2e/results.yaml")
 _HEADER = """\
-# Written by `make proof`; see docs/internals/proof.md. Each item has its runs, oldest first.
+# Written by `make proof`; see docs/internals/testing.md. Each item has its runs, oldest first.
 # `code` is a hash of the product's code, and `cluster` is a hash of the clusters that the scenario declared.
 """
 

@@ -92,7 +92,7 @@ def read_scenarios() -> list[Scenario]:
 def _read(file: Path) -> Scenario:
     source = file.read_text()
     found = re.search(r"^SCENARIO = (\{$.*?^\})$", source, re.MULTILINE | re.DOTALL)
-    advice = "see the section on scenarios in docs/internals/proof.md"
+    advice = "see the section on scenarios in docs/internals/testing.md"
     if not found:
         raise DeclarationError(f"{file} does not declare SCENARIO; {advice}")
     # A file with both marks has tests that CI leaves out.

@@ -22,16 +22,19 @@ def terms() -> Iterator[Term]:
     """All terms, warnings and fields. A field without a description refers to the reference."""
     for name, meaning in definitions("reference/glossary").items():
         yield Term(name, "term", meaning)
-    for name, meaning in definitions("reference/warnings").items():
+    for name, meaning in definitions("reference/plan-file", "warnings-of-a-review").items():
         kind = name.partition("/")[0]
         allow = "It cannot be allowed." if kind in REFUSED else f"`validate --strict --allow {name}` accepts it."
         yield Term(kind, "warning", f"{meaning} {allow}")
     steps = {step.__name__: name for name, step in STEPS.items()}
-    for file, schema, page in (("plan", plan_schema(), "plan-reference"), ("policy", policy_schema(), "policy-file")):
+    for file, schema, page in (
+        ("plan", plan_schema(), "reference/plan-reference"),
+        ("policy", policy_schema(), "guides/policy"),
+    ):
         for owner, definition in schema["$defs"].items():
             if owner in steps:
                 kind, otherwise = f"field of the step {steps[owner]}", f"see `explain {steps[owner]}`"
             else:
-                kind, otherwise = f"field of {owner} in a {file}", f"see `explain reference/{page}`"
+                kind, otherwise = f"field of {owner} in a {file}", f"see `explain {page}`"
             for name, field in definition.get("properties", {}).items():
                 yield Term(name, kind, field.get("description", otherwise))

@@ -106,7 +106,8 @@ def _print_plan(run: StoredRun, form: Output) -> None:
     if not run.plan_text:
         raise UsageError(
             f"the journal of run {run.run[:8]} has no plan: it was lost, or the run was interrupted before it began",
-            fix="use the original plan file; if that is lost too, see `kubectl upgrade-cp explain guides/take-over`",
+            fix="use the original plan file; if that is lost too, "
+            "see `kubectl upgrade-cp explain guides/troubleshooting/take-over-a-run`",
         )
     notify(f"the plan of run {run.run[:8]} ({run.state}) for {run.cluster}, digest {run.plan}")
     if sys.stdout.isatty():

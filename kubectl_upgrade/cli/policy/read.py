@@ -23,7 +23,7 @@ from kubectl_upgrade.model.names import POLICY_KIND
 from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND
 
 _SHOWN = 10
-_FIX = "correct the file; `kubectl upgrade-cp explain reference/policy-file` describes its fields"
+_FIX = "correct the file; `kubectl upgrade-cp explain guides/policy/the-policy-file` describes its fields"
 _HEADER = f"a policy begins with the lines `apiVersion: {API_VERSION}` and `kind: {POLICY_KIND}`"
 # Lists that are empty when all their items are commented out. Any other field without a value is a mistake, and an
 # empty `select` would mean all workers.

@@ -133,7 +133,7 @@ async def _end_foreign_run(
         raise UsageError(
             "aborting a run from another machine requires its plan",
             fix=f"kubectl upgrade-cp abort --run {wanted} PLAN; {where_the_plan_is(wanted)}. If that machine is lost "
-            "too, see `kubectl upgrade-cp explain guides/take-over/if-the-plan-file-is-lost`",
+            "too, see `kubectl upgrade-cp explain guides/troubleshooting/if-the-plan-file-is-lost`",
         )
     foreign_run = await find_run(world, plan, wanted, without)
     if foreign_run.offline:

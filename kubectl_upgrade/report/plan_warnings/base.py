@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Literal, NamedTuple, get_args
 
-# docs/reference/warnings.md describes each one. Users type them after --allow, so they are never renamed
+# docs/reference/plan-file.md describes each one. Users type them after --allow, so they are never renamed
 Kind = Literal[
     "blocker",
     "expired-waiver",

@@ -5,7 +5,7 @@ import re
 from kubectl_upgrade.model.inventory import nodes_of
 from kubectl_upgrade.planfile.plan import Plan
 
-# docs/reference/warnings.md lists all of these
+# docs/reference/plan-file.md lists all of these
 MAY_INCREASE = frozenset(
     {"timeoutSeconds", "maxTimeoutSeconds", "limitSeconds", "stallSeconds", "recoveryLimitSeconds", "soakSeconds"}
 )
