@@ -3,24 +3,14 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from typing import Any
 
 from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, HookFailedError, Moment, Point, UnplannedError
+from kubectl_upgrade.simulation.interfaces import Landed
 from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.workload_faults import block_drains, crash_new_pods
-
-
-@dataclass(frozen=True, slots=True)
-class Landed:
-    """A change that has taken effect on a node or in the API."""
-
-    client: int
-    """its index in the cluster's list of clients"""
-    time: float
-    what: str
 
 
 class Client:

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable, Container, Coroutine
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import yaml
 
@@ -14,16 +14,12 @@ from kubectl_upgrade.simulation.admission import Admission
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, NODES, PODS
 from kubectl_upgrade.simulation.configuration import Configuration
 from kubectl_upgrade.simulation.faults import Faults, UnplannedError
+from kubectl_upgrade.simulation.interfaces import Landed, MachineControllers, PodControllers, Process
 from kubectl_upgrade.simulation.node import ActionRecord, Node
 from kubectl_upgrade.simulation.releases import NEWEST_PATCH
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.store import Store
 from kubectl_upgrade.world import HookCall, Json
-
-if TYPE_CHECKING:  # these modules import this one
-    from kubectl_upgrade.simulation.client import Client, Landed
-    from kubectl_upgrade.simulation.machines import Machines
-    from kubectl_upgrade.simulation.workloads import Workloads
 
 # in the lab, a Node stayed Ready for about 40 s after its kubelet had died
 NOT_READY_AFTER = 40.0
@@ -35,8 +31,8 @@ class ModelCluster:
     Use it on one event loop only: its tasks belong to that loop.
     """
 
-    workloads: Workloads
-    machines: Machines
+    workloads: PodControllers
+    machines: MachineControllers
 
     def __init__(self, configuration: Configuration, *, seed: int = 0) -> None:
         self.configuration = configuration
@@ -54,7 +50,7 @@ class ModelCluster:
         self.traces_facts = False
         """whether the trace has the node's facts before and after each action, which costs time and memory"""
         self.hook_calls: list[HookCall] = []
-        self.clients: list[Client] = []
+        self.clients: list[Process] = []
         self.landed: list[Landed] = []
         """every change by a client, in the order in which they took effect"""
         self.stopped_together: list[str] = []

@@ -1,12 +1,8 @@
 """Breaks the sample application shop/web, and repairs it as its owner would."""
 
-from typing import TYPE_CHECKING
-
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS, PODS, Location
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.cluster import ModelCluster
 
 _NAMESPACE, _NAME = "shop", "web"
 

@@ -3,8 +3,8 @@
 import asyncio
 from collections.abc import Iterator
 
-from kubectl_upgrade.simulation.client import Landed
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.interfaces import Landed
 
 LOCK = "/leases/upgrade-cp"
 _EVERY_SECONDS = 5.0

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.model.errors import AccessError, LockedError
-from kubectl_upgrade.simulation.client import Landed
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.interfaces import Landed
 from kubectl_upgrade.simulation.restarts import cut_ssh
 from tests.resilience.conflicting_changes import LOCK, stale_changes
 from tests.resilience.world import cluster
