@@ -4,9 +4,10 @@ import inspect
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubectl_upgrade.cli.commands.explain import actions_run, kind, values
+from kubectl_upgrade.cli.commands.explain import kind, values
 from kubectl_upgrade.steps import CURRENT_STEPS
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.traits import actions_run
 
 PUBLISHED = Path(__file__).parents[1] / "docs/reference/steps.md"
 _HEAD = """\

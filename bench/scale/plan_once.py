@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from pathlib import Path
 
-from kubectl_upgrade.cli.commands.plan import write_plan
+from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade

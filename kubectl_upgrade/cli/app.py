@@ -56,13 +56,6 @@ _GROUPS = {
     },
 }
 COMMANDS = {name: line for commands in _GROUPS.values() for name, line in commands.items()}
-# command → its module, unless that is commands/NAME.py
-_MODULES = {
-    "rbac": "commands.permissions",
-    "bundle": "commands.permissions",
-    "config": "config",
-    "completion": "completion",
-}
 
 
 class _Commands(TyperGroup):
@@ -123,8 +116,7 @@ for _name, _help in COMMANDS.items():
 def command(name: str) -> Any:
     """Import a command and return it with all its flags."""
     identifier = name.replace("-", "_")
-    module = _MODULES.get(name, f"commands.{identifier}")
-    function = getattr(import_module(f"kubectl_upgrade.cli.{module}"), identifier)
+    function = getattr(import_module(f"kubectl_upgrade.cli.commands.{identifier}"), identifier)
     single = typer.Typer(add_completion=False, rich_markup_mode=None)
     single.command(name, cls=Command, epilog=getattr(function, "epilog", None))(function)
     return typer.main.get_command(single)

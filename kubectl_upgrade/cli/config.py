@@ -1,24 +1,19 @@
-"""The user's settings, and `config`, which prints them and where each one comes from.
+"""The user's settings: which ones exist, and how their values are read.
 
 A flag overrides an environment variable, which overrides the settings file.
 """
 
 import os
 import re
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
-from enum import Enum
 from pathlib import Path
-from typing import Annotated, Any
-
-import typer
+from typing import Any
 
 from kubectl_upgrade.cli.config_directory import in_config_directory
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data
-from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import (
     HOOK_VARIABLES,
@@ -27,43 +22,7 @@ from kubectl_upgrade.model.names import (
     OFFICIAL_PACKAGES_URL,
 )
 
-_COLUMNS = 80
 _CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
-
-
-class Action(Enum):
-    """`show` prints the settings, `path` the path of their file."""
-
-    SHOW = "show"
-    PATH = "path"
-
-
-def config(
-    action: Annotated[
-        Action, typer.Argument(metavar="ACTION", help="Show the settings, or the path of their file.")
-    ] = Action.SHOW,
-    *,
-    output: OutputFlag = Output.TEXT,
-) -> None:
-    """Print your settings and where each one comes from. Does not contact the cluster.
-
-    A flag overrides an environment variable, which overrides the file. The file is YAML: `ssh: {user: ops}`.
-    """
-    path = config_path()
-    if action is Action.PATH:
-        sys.stdout.write(f"{path}\n")
-        return
-    settings = Settings(path)
-    rows = []
-    for key, setting in SETTINGS.items():
-        chosen = settings.chosen(key)
-        rows.append((key, chosen.text or "-", chosen.source, setting.what))
-    if output is not Output.TEXT:
-        write_data([dict(zip(("setting", "value", "from", "what"), row, strict=True)) for row in rows], output)
-        return
-    for key, value, source, meaning in rows:
-        entry = f"{key}: {value} ({source})\n    {meaning}"
-        typer.echo(wrap_message(entry, columns_of(sys.stdout) or _COLUMNS))
 
 
 _NAME = r"[A-Za-z0-9_][A-Za-z0-9._-]*"

@@ -4,6 +4,7 @@ that they also cover a step that is added later.
 
 from collections.abc import Callable
 
+from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode
@@ -81,3 +82,11 @@ def upgrades_in_one_restart(step: Step) -> bool:
 def restarts_through_kubeadm(step: Step) -> bool:
     """It lets kubeadm replace the static pods, one at a time."""
     return restarts_static_pods(step) and not isinstance(step, OneRestart)
+
+
+def actions_run(step: type[Step]) -> tuple[str, ...]:
+    """Names of the actions that a step runs: one for each package family, if it installs packages."""
+    if step.action is Step.action:
+        return ()
+    of_families = (getattr(family, step.ACTION.replace("-", "_"), "") for family in FAMILIES.values())
+    return tuple(filter(None, of_families)) or (step.ACTION,)

@@ -151,7 +151,7 @@ def test_help_loads_no_command_and_nothing_heavy() -> None:
         try:
             main()
         except SystemExit:
-            ours = {f"kubectl_upgrade.cli.{name}" for name in COMMANDS}
+            ours = {f"kubectl_upgrade.cli.commands.{name.replace('-', '_')}" for name in COMMANDS}
             print("loaded", *sorted({*sys.modules} & {"asyncio", "kubernetes", "sh", "yaml", *ours}))
     """
     done = subprocess.run([sys.executable, "-c", script, "--help"], capture_output=True, text=True, check=True)

@@ -9,13 +9,14 @@ import pytest
 from ruamel.yaml import YAML
 
 from kubectl_upgrade.checks import CHECKS
-from kubectl_upgrade.cli.commands.explain import actions_run, explain, values
+from kubectl_upgrade.cli.commands.explain import explain, values
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.stages import STAGES
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.targets import WholeCluster, Worker
+from kubectl_upgrade.steps.traits import actions_run
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from tests.support import golden
 

@@ -9,7 +9,7 @@ from typer.main import get_command
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app, as_pflag, without_file_flag
-from kubectl_upgrade.cli.commands.plan import write_plan
+from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked

@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import pytest
 
-from kubectl_upgrade.cli.commands.apply import perform
+from kubectl_upgrade.cli.applying.perform import perform
 from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.cli.terminal.progress import show_progress
 from kubectl_upgrade.cli.terminal.signals import WaitPrinter

@@ -12,7 +12,7 @@ from typer.testing import CliRunner, Result
 
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.cli.commands.diff import find_drift
-from kubectl_upgrade.cli.commands.show import review_text
+from kubectl_upgrade.cli.views.plan_review import review_text
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planfile.plan import digest

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.commands.apply import confirmation
+from kubectl_upgrade.cli.applying.perform import confirmation
 from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.planfile.node_versions import node_versions

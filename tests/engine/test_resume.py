@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.commands.apply import perform
+from kubectl_upgrade.cli.applying.perform import perform
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.model.errors import LockedError, PlanError, PreflightError, StepError, StoppedError, UpgradeError

@@ -1,6 +1,6 @@
 """Reads hostile plans as `show` does, and checks that a refusal is helpful."""
 
-from kubectl_upgrade.cli.commands.show import review_text
+from kubectl_upgrade.cli.views.plan_review import review_text
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.review import review

@@ -14,7 +14,7 @@ import pytest
 from packaging.version import Version
 
 from kubectl_upgrade import __version__, full_version
-from kubectl_upgrade.cli.commands.report import Form, format_report
+from kubectl_upgrade.cli.views.run_report import Form, format_report
 from kubectl_upgrade.commit import UNKNOWN, find_commit
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop

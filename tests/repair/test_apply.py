@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.commands.report import Form, format_report
+from kubectl_upgrade.cli.views.run_report import Form, format_report
 from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_repair
 from kubectl_upgrade.model.errors import (
     LockedError,

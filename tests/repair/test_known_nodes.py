@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from kubectl_upgrade.cli.commands.check import checked_upgrade
 from kubectl_upgrade.cli.flags.planning import ProbeWorkers, requested_version
+from kubectl_upgrade.cli.planning.run_checks import checked_upgrade
 from kubectl_upgrade.cli.policy.choices import Choices
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.operations.save_backup import OnDemandBackup

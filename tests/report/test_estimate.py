@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.cli.commands.apply import perform
+from kubectl_upgrade.cli.applying.perform import perform
 from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.events import Estimate, StageBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop

@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.cli.commands.explain import actions_run
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.repair import steps as repair_steps
 from kubectl_upgrade.repair.plan import RepairStage
@@ -15,6 +14,7 @@ from kubectl_upgrade.report.node_scripts import node_scripts
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT
+from kubectl_upgrade.steps.traits import actions_run
 from tests.support.operator import Operator
 from tests.support.plan_edits import PLANS
 from tools.shell_files import NODE, scripts_in

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.commands.explain import actions_run
 from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.repair.kubelet_certificates import ISSUE
 from kubectl_upgrade.repair.ports import LISTEN
@@ -16,6 +15,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.etcd import CANCEL
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK
+from kubectl_upgrade.steps.traits import actions_run
 from kubectl_upgrade.world import UnitStatus
 from tests.support import golden
 from tests.support.node_operator import NodeOperator, Operate

@@ -15,10 +15,10 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.checks import CheckResult
-from kubectl_upgrade.cli.commands.show import first_screen
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.wrapping import columns_of
+from kubectl_upgrade.cli.views.plan_review import first_screen
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade

@@ -181,6 +181,8 @@ def _waive(check: Check) -> str:
 
 
 def _step(name: str, step: type[Step]) -> Iterator[str]:
+    from kubectl_upgrade.steps.traits import actions_run
+
     yield from _head(name, "step", step.TITLE, step.__doc__ or "")
     yield from _pair("on", "the whole cluster" if step.ON == "cluster" else "a node")
     yield from _pair("kind", kind(step))
@@ -211,17 +213,6 @@ def kind(step: type[Step]) -> str:
     if step.WAITS:
         return "a wait: changes nothing and runs again on every resume"
     return "non-disruptive: it may run on many nodes at a time" if step.NON_DISRUPTIVE else "a change"
-
-
-def actions_run(step: type[Step]) -> tuple[str, ...]:
-    """Names of the actions that a step runs: one for each package family, if it installs packages."""
-    from kubectl_upgrade.package_families import FAMILIES
-    from kubectl_upgrade.steps.base import Step
-
-    if step.action is Step.action:
-        return ()
-    of_families = (getattr(family, step.ACTION.replace("-", "_"), "") for family in FAMILIES.values())
-    return tuple(filter(None, of_families)) or (step.ACTION,)
 
 
 def values(step: Any) -> Iterator[Value]:

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.cli.commands.explain import actions_run
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import UsageError
@@ -14,6 +13,7 @@ from kubectl_upgrade.simulation.faults import AT_EVICTIONS, HOOK_CALL, parse_fau
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.traits import actions_run
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch

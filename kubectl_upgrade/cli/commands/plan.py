@@ -1,21 +1,21 @@
 """`plan`: check a cluster and write its upgrade plan to a file or to stdout."""
 
 import asyncio
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.commands.check import checked_upgrade, print_choices
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
 from kubectl_upgrade.cli.flags.hooks import print_hooks, warn_about_misnamed_hooks
 from kubectl_upgrade.cli.flags.repair import RepairFlags
 from kubectl_upgrade.cli.open_runs import check_open_run
-from kubectl_upgrade.cli.plan_file import output_file, print_next_commands, write_text
+from kubectl_upgrade.cli.plan_file import output_file
 from kubectl_upgrade.cli.plan_origin import origin_of
+from kubectl_upgrade.cli.planning.run_checks import checked_upgrade, print_choices
+from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.policy.choices import Choices, choices_from
 from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
@@ -24,9 +24,7 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.text import several
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.engine.run_state.events import Estimate
     from kubectl_upgrade.operations.plan import CheckedUpgrade
-    from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
 
 
@@ -121,56 +119,3 @@ async def _checked(world: World, chosen: Choices, output: Path | None) -> tuple[
     if how_to_continue:
         notify(how_to_continue)
     return await checked_upgrade(world, chosen), how_to_continue
-
-
-def write_plan(
-    made: Plan,
-    file: Path | None = None,
-    command: str = "plan",
-    *,
-    origin: str = "",
-    blockers: int = 0,
-    expected: Estimate | None = None,
-) -> None:
-    """Write the plan to the file or to stdout, and print the next commands to stderr.
-
-    `command`: the one that made the plan. `origin`: its `origin_of`. `blockers`: how many the checks found.
-    Raises PreflightError if they found none but the plan is unsafe; it is then written, so that it can be corrected.
-    """
-    from kubectl_upgrade.cli.usable_plan import require_valid
-    from kubectl_upgrade.operations.prepare import stages_to_prepare
-    from kubectl_upgrade.planfile.write import write
-
-    text = write(replace(made, origin=origin))
-    write_text(text, file)
-    if not blockers:
-        require_valid(made, text)
-    print_plan(made, expected)
-    can_prepare = not made.is_rollback and bool(made.hops and stages_to_prepare(made.hops[0]))
-    print_next_commands(file, command, blocked=bool(blockers), can_prepare=can_prepare)
-
-
-def print_plan(made: Plan, expected: Estimate | None = None) -> None:
-    """Print the plan's cluster, versions and digest, and how long it may take: by default, going by the plan alone."""
-    from kubectl_upgrade.planfile.overview import node_counts, overview
-    from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.report.estimate import estimate
-    from kubectl_upgrade.report.plan_warnings.risks import risks
-
-    if any(entry.result == "blocker" for entry in made.preflight) and not made.hops:
-        notify("the plan has no steps, because a check blocks (above)")
-    elif not made.hops:
-        from_, to = made.cluster.from_, made.cluster.to
-        notify("nothing to do" if from_ == to else f"nothing to do between {from_} and {to}")
-    way = f"{made.cluster.from_} -> {made.cluster.to}"
-    if made.is_maintenance:
-        way = f"maintenance, Kubernetes stays at {made.cluster.to}"
-    notify(f"plan for {made.cluster.name}: {way}, digest {digest(made)}")
-    if made.downloads:
-        notify(f"it uploads the downloads {made.downloads}; compare that with the digest from `download`")
-    if made.hops:
-        notify(f"{node_counts(made)}; {(expected or estimate(made)).line}")
-        if made.surge:
-            notify(overview(made)["Surge"])
-        for risk in risks(made):
-            notify(f"warning: {risk}")

@@ -166,7 +166,7 @@ def _require_report_file(file: Path) -> None:
 
 
 def _write_report(model: ModelCluster, file: Path) -> None:
-    from kubectl_upgrade.cli.commands.report import Form, format_report
+    from kubectl_upgrade.cli.views.run_report import Form, format_report
 
     (runs,) = model.folder.runs.values()
     text = format_report(runs[-1].run, [json.loads(entry) for entry in runs[-1].entries], Form.HTML, rehearsal=True)
@@ -208,7 +208,7 @@ async def _apply(
     after_kill: Callable[[], Awaitable[None]] = _announce_next_apply,
 ) -> tuple[Plan, History]:
     """Apply the plan, and apply it again after each pause or fault, as a user would."""
-    from kubectl_upgrade.cli.commands.apply import perform
+    from kubectl_upgrade.cli.applying.perform import perform
     from kubectl_upgrade.cli.commands.faults import Faults
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
     from kubectl_upgrade.simulation.downloads import SimulatedDownloads

@@ -1,26 +1,12 @@
 """`report`: print the report of a run."""
 
 import sys
-from collections.abc import Sequence
-from enum import Enum
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from kubectl_upgrade.cli.completion import kept_runs
-from kubectl_upgrade.model.errors import UsageError
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.world import Json
-
-
-class Form(Enum):
-    """Formats of a report."""
-
-    MARKDOWN = "markdown"
-    HTML = "html"
-    JSON = "json"
-    YAML = "yaml"
+from kubectl_upgrade.cli.views.run_report import Form, format_report
 
 
 def report(
@@ -48,22 +34,3 @@ def report(
 
     run = chosen_run(stored_runs(default_root()), wanted)
     sys.stdout.write(format_report(run.run, run.entries, output))
-
-
-def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
-    """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
-    from kubectl_upgrade.report.as_html import html_of
-    from kubectl_upgrade.report.as_json import json_of, yaml_of
-    from kubectl_upgrade.report.as_markdown import markdown_of
-    from kubectl_upgrade.report.run_report import run_report_of
-    from kubectl_upgrade.report.skipped_trials import in_rehearsal
-
-    run_report = run_report_of(run, entries)
-    if run_report is None:
-        raise UsageError(
-            f"run {run[:8]} has no report, because it was killed before it started", fix="see `kubectl upgrade-cp runs`"
-        )
-    run_report.rehearsal = rehearsal
-    if rehearsal:
-        run_report.skipped = in_rehearsal(run_report.skipped)
-    return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of, Form.YAML: yaml_of}[form](run_report)

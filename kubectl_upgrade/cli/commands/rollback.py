@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.commands.plan import write_plan
 from kubectl_upgrade.cli.completion import kept_runs
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.flag_groups import with_flag_group
@@ -20,6 +19,7 @@ from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
 from kubectl_upgrade.cli.open_runs import check_open_run
 from kubectl_upgrade.cli.plan_file import load_plan, output_file
 from kubectl_upgrade.cli.plan_origin import origin_of
+from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for

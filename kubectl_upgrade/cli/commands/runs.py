@@ -88,7 +88,7 @@ def runs(
 
 def _show(run: StoredRun, output: Output) -> None:
     """Print the run's directory, the output of failed steps that is kept there, and its report."""
-    from kubectl_upgrade.cli.commands.report import Form, format_report
+    from kubectl_upgrade.cli.views.run_report import Form, format_report
 
     if output is not Output.TEXT:
         typer.echo(format_report(run.run, run.entries, Form(output.value)), nl=False)

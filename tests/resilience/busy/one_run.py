@@ -5,8 +5,8 @@ import json
 import random
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.cli.commands.report import Form, format_report
 from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.cli.views.run_report import Form, format_report
 from kubectl_upgrade.engine.campaigns.outage import require_no_outage
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits

@@ -1,18 +1,8 @@
-"""`rbac` and `bundle`: print the permissions that this tool needs in the API and on nodes, ready to be installed."""
+"""`bundle`: print an installer for the scripts that run on nodes."""
 
 import sys
-from importlib import resources
 
 from kubectl_upgrade import __version__
-
-
-def rbac() -> None:
-    """Print the RBAC roles that this plugin needs, bound to the user `upgrade-cp`.
-
-    kubectl upgrade-cp rbac | kubectl apply -f -
-    """
-    sys.stdout.write((resources.files("kubectl_upgrade.cli") / "rbac.yaml").read_text())
-
 
 _HEAD = """\
 #!/bin/sh

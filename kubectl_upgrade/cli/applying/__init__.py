@@ -1,0 +1,1 @@
+"""What surrounds a run on the command line: the confirmation before it, and the hook and advice after it."""

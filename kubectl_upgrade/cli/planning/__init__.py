@@ -1,0 +1,1 @@
+"""What `check`, `plan` and `rollback` share: running the checks, and verifying and writing the plan."""

@@ -1,0 +1,1 @@
+"""What commands print about plans, runs, backups and terms, in each output format."""
