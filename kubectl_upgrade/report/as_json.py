@@ -1,8 +1,7 @@
-"""Reports of runs and reviews of plans as JSON."""
+"""The report of a run as JSON or YAML."""
 
 import json
-from collections.abc import Iterable, Iterator
-from dataclasses import asdict
+from collections.abc import Iterator
 from datetime import datetime
 from itertools import islice
 from typing import Any
@@ -10,14 +9,8 @@ from typing import Any
 from kubectl_upgrade import full_version
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
-from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import left_behind
-from kubectl_upgrade.repair.plan import RepairPlan
-from kubectl_upgrade.report.node_changes import NodeChanges, node_changes
-from kubectl_upgrade.report.review import Review
+from kubectl_upgrade.report.review_json import nodes_left_behind
 from kubectl_upgrade.report.run_report import RunReport
-from kubectl_upgrade.report.stage_details import StageReview
-from kubectl_upgrade.world import Json
 
 
 def json_of(report: RunReport) -> str:
@@ -49,7 +42,7 @@ def _report_data(report: RunReport) -> dict[str, Any]:
         "seconds": round(parts.pop("seconds"), 3),
         "nodes": {"done": done, "planned": planned},
         "waivers": [encode(waiver) for waiver in report.plan.waivers],
-        "leftBehind": _left_behind(report.plan),
+        "leftBehind": nodes_left_behind(report.plan),
         "etcd": [{"since": at, "healthy": count, "members": members} for at, count in parts.pop("etcd")],
     }
     parts["times"] = {name: _plain(times) | {"total": times.total} for name, times in report.times.items()}
@@ -82,45 +75,3 @@ def _yaml_lines(report: RunReport) -> Iterator[str]:
 
 def _yaml_field(key: str, value: Any) -> Iterator[str]:
     return write_yaml(json.loads(json.dumps({key: value}, default=_plain)))
-
-
-def _left_behind(plan: Plan | RepairPlan) -> list[str]:
-    return [] if isinstance(plan, RepairPlan) else list(left_behind(plan))
-
-
-def review_data(plan: Plan | RepairPlan, review: Review, stages: Iterable[StageReview], node: str = "") -> Json:
-    """What `show` prints, as data. A repair plan has no list of changes."""
-    return {
-        "cluster": plan.cluster.name,
-        "from": str(plan.cluster.from_),
-        "to": str(plan.cluster.to),
-        "digest": review.digest,
-        "title": review.title,
-        "warnings": [*map(str, review.warnings)],
-        "summary": {label.lower(): text for label, text in review.summary.items()},
-        "departures": [{**departure._asdict(), "stages": list(departure.stages)} for departure in review.departures],
-        "findings": [{**finding._asdict(), "nodes": nodes} for finding, nodes in review.findings],
-        "waivers": [encode(waiver) for waiver in plan.waivers],
-        "leftBehind": _left_behind(plan),
-        "stages": [
-            {
-                "stage": stage.name,
-                "about": list(stage.about),
-                "parts": [
-                    # `command` is always empty; it remains for programs that read it
-                    {"targets": names, "steps": [{**step._asdict(), "command": ""} for step in doing]}
-                    for doing, names in stage.parts
-                ],
-            }
-            for stage in stages
-        ],
-        "changes": None if isinstance(plan, RepairPlan) else [*map(_changes, node_changes(plan, node))],
-    }
-
-
-def _changes(changes: NodeChanges) -> Json:
-    return {
-        "targets": changes.targets,
-        "steps": [{**step._asdict(), "effects": [*map(asdict, step.effects)]} for step in changes.steps],
-        "everyRun": [*map(asdict, changes.engine)],
-    }

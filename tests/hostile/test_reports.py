@@ -8,9 +8,10 @@ from markdown_it import MarkdownIt
 
 from kubectl_upgrade.model.text import escape_for_terminal
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.as_markdown import block, collapsible_block, escape_markdown, review_markdown, table
 from kubectl_upgrade.report.elements import document, tag
+from kubectl_upgrade.report.markdown import block, collapsible_block, escape_markdown, table
 from kubectl_upgrade.report.review import review
+from kubectl_upgrade.report.review_markdown import review_markdown
 from tests.hostile.payloads import payloads
 from tests.support.html import Seen
 

@@ -13,7 +13,8 @@ from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import block, escape_markdown, markdown_of
+from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.markdown import block, escape_markdown
 from kubectl_upgrade.report.timeline import LEGEND
 from tests.support import golden
 from tests.support.html import Seen

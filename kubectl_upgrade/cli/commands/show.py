@@ -112,11 +112,11 @@ def _show_plan(
     from kubectl_upgrade.planfile.targets import node_targets
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.repair.plan_file import load_any
-    from kubectl_upgrade.report.as_json import review_data
-    from kubectl_upgrade.report.as_markdown import review_markdown
     from kubectl_upgrade.report.node_changes import node_changes
     from kubectl_upgrade.report.repair_review import repair_review, repair_stages
     from kubectl_upgrade.report.review import review
+    from kubectl_upgrade.report.review_json import review_data
+    from kubectl_upgrade.report.review_markdown import review_markdown
     from kubectl_upgrade.report.stage_details import stages
 
     data = plan_bytes(file)

@@ -11,22 +11,20 @@ from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
 from kubectl_upgrade.model.text import escape_for_terminal, several, some_of
-from kubectl_upgrade.report.as_json import review_data
-from kubectl_upgrade.report.as_markdown import (
+from kubectl_upgrade.report.fleet_overview import Shared, shared_findings, shared_warnings
+from kubectl_upgrade.report.groups import IGNORED, Group, Groups
+from kubectl_upgrade.report.markdown import collapsible_block, escape_markdown, table
+from kubectl_upgrade.report.node_changes import node_changes
+from kubectl_upgrade.report.review import Review, review
+from kubectl_upgrade.report.review_json import review_data
+from kubectl_upgrade.report.review_markdown import (
     apply_hint,
     change_blocks,
-    collapsible_block,
-    escape_markdown,
     join_within_limit,
     screen_blocks,
     step_blocks,
-    table,
     warning_blocks,
 )
-from kubectl_upgrade.report.fleet_overview import Shared, shared_findings, shared_warnings
-from kubectl_upgrade.report.groups import IGNORED, Group, Groups
-from kubectl_upgrade.report.node_changes import node_changes
-from kubectl_upgrade.report.review import Review, review
 from kubectl_upgrade.report.stage_details import StageReview, stages
 
 if TYPE_CHECKING:
