@@ -5,14 +5,14 @@ from kubectl_upgrade.checks.base import Check
 
 # topic → the modules of this package that hold its checks
 _MODULES = {
-    "Versions and removed features": ("versions", "installers", "removed_apis", "removed", "feature_gates"),
+    "Versions and removed features": ("versions", "removed_apis", "removed", "feature_gates"),
     "Access to the nodes": ("node_access", "prerequisites"),
     "Nodes and kubelets": ("nodes", "kubelets", "hosts", "disk_budget"),
     "Packages and images": ("packages", "repository_key", "downloads", "air_gap"),
     "Container runtimes": ("container_runtimes", "containerd"),
     "Control planes": ("control_plane_access", "certificates", "trials", "restarts", "virtual_ip"),
     "etcd": ("etcd", "etcd_minimum", "external_etcd", "stored_data"),
-    "Configuration and manual edits": ("configuration", "manifests", "settings", "reconfiguration"),
+    "Configuration and manual edits": ("installers", "configuration", "manifests", "settings", "reconfiguration"),
     "Add-ons and admission webhooks": ("add_ons", "network", "coredns", "kube_proxy", "admission", "drained_webhooks"),
     "Drains and workloads": ("drains", "outages", "evictions", "single_replicas", "undrained"),
     "Data of workloads": ("local_data", "image_tags"),

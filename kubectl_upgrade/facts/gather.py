@@ -27,9 +27,8 @@ from kubectl_upgrade.facts.pods import (
     read_pdbs,
     read_static_pods,
 )
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_hosts, probe_nodes
 from kubectl_upgrade.model.apiserver import Admission
-from kubectl_upgrade.model.endpoint import may_be_a_node
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
@@ -50,7 +49,6 @@ ON_CONTROL_PLANES = tuple(name for name, fact in FACTS.items() if not fact.on_de
 # `auto` probes every worker up to this number, and a sample in larger clusters
 MANY_WORKERS = 200
 SAMPLE = 10
-_NO_ADDRESS = Unknown("the Node has no InternalIP")
 _NOTHING_DRAINED = Unknown("not asked: nothing is drained", needed=False)
 
 
@@ -243,20 +241,6 @@ def _chosen(workers: Sequence[NodeObject], how: ProbeWorkers) -> Sequence[NodeOb
         sampled = sample(workers)
         return [*sampled, *sample([node for node in workers if not node.ready and node not in sampled])]
     return workers
-
-
-async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequence[str]) -> dict[str, Maybe[HostFacts]]:
-    """Read facts from these nodes, at the addresses in their Node objects. An unreachable node is Unknown."""
-    # kubelets report these addresses themselves, so never connect to this machine, or to a name instead of an address
-    lost = {
-        node.name: Unknown(f"the InternalIP {node.internal_ip!r} is not a valid address for a remote node")
-        if node.internal_ip
-        else _NO_ADDRESS
-        for node in objects
-        if not may_be_a_node(node.internal_ip)
-    }
-    machines = [Machine(node.name, node.internal_ip) for node in objects if node.name not in lost]
-    return lost | await probe_hosts(world.nodes, machines, facts, world.clock)
 
 
 async def _network_and_admission(

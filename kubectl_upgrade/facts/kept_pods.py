@@ -4,9 +4,9 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.gather import probe_nodes
 from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move, pod_name
+from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.facts.shapes import KeptPodShape
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait

@@ -7,14 +7,17 @@ from functools import lru_cache
 from typing import Any
 
 from kubectl_upgrade.facts.hosts import FACTS
+from kubectl_upgrade.model.endpoint import may_be_a_node
 from kubectl_upgrade.model.errors import AccessError, LoginError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.logins import FailedLogin
+from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.world import Clock, FactOutput, Machine, Nodes
+from kubectl_upgrade.world import Clock, FactOutput, Machine, Nodes, World
 
 # nodes asked at the same time; world/ limits connections as well
 AT_ONCE = 32
+_NO_ADDRESS = Unknown("the Node has no InternalIP")
 
 
 async def probe_hosts(
@@ -63,3 +66,17 @@ def host_facts(outputs: Mapping[str, FactOutput], facts: Sequence[str]) -> HostF
 def _parse(name: str, output: FactOutput) -> object:
     """Facts are immutable, and most of them are the same on many nodes and from one probe to the next."""
     return FACTS[name].parse(output)
+
+
+async def probe_nodes(world: World, objects: Sequence[NodeObject], facts: Sequence[str]) -> dict[str, Maybe[HostFacts]]:
+    """Read facts from these nodes, at the addresses in their Node objects. An unreachable node is Unknown."""
+    # kubelets report these addresses themselves, so never connect to this machine, or to a name instead of an address
+    lost = {
+        node.name: Unknown(f"the InternalIP {node.internal_ip!r} is not a valid address for a remote node")
+        if node.internal_ip
+        else _NO_ADDRESS
+        for node in objects
+        if not may_be_a_node(node.internal_ip)
+    }
+    machines = [Machine(node.name, node.internal_ip) for node in objects if node.name not in lost]
+    return lost | await probe_hosts(world.nodes, machines, facts, world.clock)

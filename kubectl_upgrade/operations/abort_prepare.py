@@ -7,8 +7,8 @@ from kubectl_upgrade.engine.remote.stop_requests import end_trial, is_running_tr
 from kubectl_upgrade.engine.run_state.retry import retry_api
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
-from kubectl_upgrade.facts.gather import probe_nodes
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.operations.standalone_actions import FENCE, open_node

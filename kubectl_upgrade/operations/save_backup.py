@@ -14,9 +14,10 @@ from kubectl_upgrade.engine.remote.member_health import MemberHealth, read_membe
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited, until
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
-from kubectl_upgrade.facts.gather import probe_nodes, read_kubeadm_config
+from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.names import NAMESPACE

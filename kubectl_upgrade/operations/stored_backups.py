@@ -8,9 +8,9 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
-from kubectl_upgrade.facts.gather import probe_nodes
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.records import Backup, RepairCopy

@@ -58,6 +58,8 @@ class Workload(NamedTuple):
 
 
 ENDPOINT = Workload("control plane", "endpoint")
+# from the API servers to the kubelets; `--ignore-workload` takes its name
+KUBELET_CONNECTION = Workload("connection", "apiserver-to-kubelet")
 # kubeadm updates their templates during the run, so the run answers for them on every node
 ADD_ONS = frozenset({Workload(DEPLOYMENT, "kube-system/coredns"), Workload(DAEMON_SET, "kube-system/kube-proxy")})
 

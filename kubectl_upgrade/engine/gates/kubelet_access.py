@@ -4,7 +4,7 @@ Otherwise `kubectl logs`, `exec` and `port-forward` fail, although every pod sta
 control plane node with admin.conf, which selects the API server and needs no permission of the operator.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
@@ -12,20 +12,15 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.apiserver import KubeletAnswer
-from kubectl_upgrade.model.comparison import Problem
-from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.targets import machine
-from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
-from kubectl_upgrade.workloads.health import Workload
+from kubectl_upgrade.workloads.health import KUBELET_CONNECTION
 from kubectl_upgrade.workloads.regressions import Regression
 
-# `--ignore-workload` takes its name
-_CONNECTION = Workload("connection", "apiserver-to-kubelet")
 # how many kubelets an API server is asked for, besides that of its own node
 _OTHER_KUBELETS = 3
 _MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
@@ -83,7 +78,7 @@ async def _regressions(run: Run, node: str, answers: Mapping[str, KubeletAnswer]
     answer, control_plane = answers[lost[0]], _control_plane_for(run, node).name
     return [
         Regression(
-            workload=_CONNECTION,
+            workload=KUBELET_CONNECTION,
             node=node,
             state="is broken, so `kubectl logs` and `exec` fail",
             reason=f"the API server on {control_plane} no longer reaches the kubelet on {some_of(lost)}: "
@@ -91,12 +86,6 @@ async def _regressions(run: Run, node: str, answers: Mapping[str, KubeletAnswer]
             advice=_advice(answer, control_plane, lost[0]),
         )
     ]
-
-
-def ignored_kubelet_access(excuses: Collection[Excuse]) -> Iterator[Problem]:
-    """The problem for the run's result, if the operator has continued despite it. No snapshot of the API shows it."""
-    if ignored_excuse(_CONNECTION) in excuses:
-        yield Problem(*_CONNECTION, "was broken when it was last tested, so `kubectl logs` and `exec` may fail")
 
 
 def _control_plane_for(run: Run, node: str) -> ControlPlane:

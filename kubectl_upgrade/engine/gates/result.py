@@ -6,14 +6,14 @@ from dataclasses import replace
 from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
 from kubectl_upgrade.engine.gates.changed_images import record_changed_images
 from kubectl_upgrade.engine.gates.downtime import follow_readiness, update_outages
-from kubectl_upgrade.engine.gates.kubelet_access import ignored_kubelet_access
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.comparison import Comparison, Problem
 from kubectl_upgrade.model.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.comparison import compare
+from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import evicted_pods
-from kubectl_upgrade.workloads.health import POD, Baseline
+from kubectl_upgrade.workloads.health import KUBELET_CONNECTION, POD, Baseline
 from kubectl_upgrade.workloads.left_down import left_down
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
@@ -52,7 +52,7 @@ async def record_comparison(
     await record_changed_images(run)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
     # the operator has accepted these, so they come last
-    accepted = (*ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
+    accepted = (*_ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
     result = replace(
         result, worse=(*result.worse, *_not_replaced(run, baseline, result), *accepted), unread=(*result.unread, *stale)
     )
@@ -93,3 +93,9 @@ async def ensure_comparison(run: Run) -> None:
         excuses = {*baseline.excuses, *evicted_pods(baseline, health)}
         excuses.update(map(Excuse.of, earlier.excuses if earlier else ()))
         await record_comparison(run, baseline, excuses)
+
+
+def _ignored_kubelet_access(excuses: Collection[Excuse]) -> Iterator[Problem]:
+    """The problem for the run's result, if the operator has continued despite it. No snapshot of the API shows it."""
+    if ignored_excuse(KUBELET_CONNECTION) in excuses:
+        yield Problem(*KUBELET_CONNECTION, "was broken when it was last tested, so `kubectl logs` and `exec` may fail")

@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.settings import settings_kept
-from kubectl_upgrade.facts.gather import ask_others_for_objects, probe_nodes
+from kubectl_upgrade.facts.gather import ask_others_for_objects
+from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.facts import Facts, HostFacts
