@@ -1,4 +1,4 @@
-# Repeats a campaign each time its maintenance window opens; see `kubectl upgrade-cp explain guides/fleets/unattended-upgrades-campaigns-jobs-and-ci`. Replace IMAGE and DIGEST.
+# Repeats a campaign each time its maintenance window opens; see `kubectl upgrade-cp explain guides/fleets/a-job`. Replace IMAGE and DIGEST.
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: upgrade-2027-01}

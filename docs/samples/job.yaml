@@ -1,4 +1,4 @@
-# Applies a plan from a Job in another cluster; see `kubectl upgrade-cp explain guides/fleets/unattended-upgrades-campaigns-jobs-and-ci`. Replace IMAGE and DIGEST.
+# Applies a plan from a Job in another cluster; see `kubectl upgrade-cp explain guides/fleets/a-job`. Replace IMAGE and DIGEST.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: upgrade-2027-01}

@@ -1,4 +1,4 @@
-"""Follows docs/guides/maintenance.md on a virtual machine. Each test continues where the previous one has ended.
+"""Follows the migration from IPVS in docs/guides/maintenance.md on a virtual machine. The tests run in order.
 
 The control plane node is a container, whose kube-proxy stays in iptables mode; support/ipvs.py explains how.
 """
@@ -35,7 +35,7 @@ MOUNTED_CONFIG = "/var/lib/kubelet/pods/*/volumes/kubernetes.io~configmap/kube-p
 
 
 def step(number):
-    return section("ipvs.md", f"{number}.")
+    return section("maintenance.md", f"{number}.", level=3)
 
 
 class Reader:

@@ -6,9 +6,10 @@ from pathlib import Path
 GUIDES = Path(__file__).parents[2] / "docs/guides"
 
 
-def section(page, heading):
-    """The text below the second-level heading that starts like this."""
-    (found,) = (part for part in (GUIDES / page).read_text().split("\n## ") if part.startswith(heading))
+def section(page, heading, level=2):
+    """The text below the heading of this level that starts like this."""
+    parts = (GUIDES / page).read_text().split(f"\n{'#' * level} ")
+    (found,) = (part for part in parts if part.startswith(heading))
     return found
 
 
