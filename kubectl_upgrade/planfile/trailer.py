@@ -1,112 +1,107 @@
 """Writes and reads the comment at the end of a plan file, which records the plan as it was generated.
 
-The record consists of lines with a label and words: `# pools: w1=392faee3` is the entry `pools/w1`. Earlier releases
-wrote these lines into the file. They are now packed into one word, because they mean nothing to a reviewer.
+The comment is a packed YAML document, with a copy of what `plan` chose and checksums of the facts that it found. It is
+not a signature: whoever edits a plan can also replace it. It is therefore read with the same guards as the plan.
 """
 
-import hashlib
-import json
-import re
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from dataclasses import dataclass, replace
+from typing import Annotated, Any, NamedTuple
 
-from kubectl_upgrade.model.text import encoding_of
-from kubectl_upgrade.planfile.packing import pack, unpack
+from kubectl_upgrade.documents.codec import decoder, encode, fields_of
+from kubectl_upgrade.documents.packing import pack, unpack, word_after
+from kubectl_upgrade.documents.problem import Problem
+from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
+from kubectl_upgrade.documents.yaml_writer import write_yaml
+from kubectl_upgrade.model.types import Pattern
+from kubectl_upgrade.planfile.checksums import checksum, entries_of
+from kubectl_upgrade.planfile.plan import Plan
 
-_HEADING = "# Checksums of the plan as generated, which `show` uses to list your edits and `apply` ignores:"
-_PACKED = re.compile(r"\s*+#[ \t]*+([A-Za-z]++)")
-_FIELDS, _VALUES = "fields", "values"
-_LINE = re.compile(r"^[ \t]*#[ \t]*([\w.-]{1,100}): (.*)", re.ASCII | re.MULTILINE)
-_ENTRY = re.compile(r"(?<= )([\w./-]{1,300})=([0-9a-f]{1,8})\b", re.ASCII)
-_VALUE = re.compile(r"(?<= )[\w.]{1,300}=[!-~]{1,300}", re.ASCII)
-_HOP = re.compile("v[0-9]")
-
-# the heading of earlier releases that did not pack the lines
-_UNPACKED = "# Checksums of the generated plan."
-# their checksum of the details and values, and their number of parts, which reveal deleted words
-_ALL, _PART_COUNT = "all", "checksums/parts"
-# they wrote `true` and `600` as `TRUE` and `6_0_0`
-_DIGIT_SEPARATOR = re.compile("(?<=[0-9])_(?=[0-9%])")
-# the headings of even earlier releases, whose lines have no labels; the oldest files have only the second block
-_OLD_DETAILS = "# Checksums of single nodes, fields and findings, and the number of targets of each step."
-_OLD_PARTS = "# Checksums of this plan as it was generated. `show` uses them to list the parts that were edited."
-_OLD_VALUE = "was/"
+_HEADING = "# Compressed copy and checksums of the generated plan. `show` uses them to list your edits:"
+OPTIONS = frozenset({"availability", "mayLose", "recoveryLimitSeconds", "surge"})
+# the fields that are copied. Every other field counts as a fact, including those that are added later
+COPIED = OPTIONS | {"waivers", "hops"}
+# more workers get no checksums of their own, which would make the file a fifth larger
+_MOST_WORKERS = 1000
+# `FIELD=CHECKSUM`, `FIELD/ENTRY=CHECKSUM` or `pools/POOL/WORKER=CHECKSUM`
+_Checksum = Annotated[str, Pattern(r"[A-Za-z]{1,100}(/[-.A-Za-z0-9]{1,640}){0,2}=[0-9a-f]{8}")]
 
 
-class Trailer(NamedTuple):
-    """What a file records. Details and values are empty if they are missing or damaged."""
-
-    parts: Mapping[str, str] | None
-    """the checksum of each top-level field, and of each stage as `VERSION/STAGE`; None if the file has none"""
-    details: Mapping[str, str]
-    """`PART/NAME` → the checksum of a node, field or finding, or the number of a step's targets"""
-    values: list[str]
-    """the words of `choice_words`"""
-    damaged: bool = False
-    """some of these comments were deleted or changed"""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Record:
+    copy: dict[str, Any]
+    checksums: tuple[_Checksum, ...]
 
 
-def trailer_lines(trailer: Trailer) -> Iterator[str]:
+class Original(NamedTuple):
+    """A plan as it was generated."""
+
+    plan: Plan
+    """the original hops, options and waivers, with the current facts. It may break invariants, so never apply it"""
+    checksums: Mapping[str, str]
+    """field → the checksum of that fact"""
+    entries: Mapping[str, Mapping[str, str]]
+    """field → the checksum of each of its nodes, settings or findings"""
+    pools: Mapping[str, str]
+    """worker → its pool"""
+
+
+def facts_of(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of an encoded plan that get checksums."""
+    return {key: value for key, value in fields.items() if key not in {*COPIED, "apiVersion", "kind"}}
+
+
+def trailer_lines(plan: Plan) -> Iterator[str]:
     """The last lines of a plan file."""
-    sections: dict[str, list[str]] = {}
-    for path, value in {**(trailer.parts or {}), **trailer.details}.items():
-        label, _, name = path.partition("/") if "/" in path else (_FIELDS, "", path)
-        sections.setdefault(label, []).append(f"{name}={value}")
-    sections[_VALUES] = trailer.values
+    fields = encode(plan)
+    copy = {key: value for key, value in fields.items() if key in COPIED}
+    record = {"copy": copy, "checksums": [*_checksums(plan, fields)]}
     yield _HEADING
-    yield "# " + pack("\n".join(f"# {label}: {' '.join(words)}" for label, words in sections.items()))
+    yield "# " + pack("\n".join(write_yaml(record)).encode())
 
 
-def read_trailer(file: bytes) -> Trailer:
-    """Read the comments of this or an earlier release."""
-    text = file.decode(encoding_of(file))
-    heading = max((_OLD_PARTS, _UNPACKED, _HEADING), key=text.rfind)
-    if heading == _OLD_PARTS:
-        return _old_trailer(text)
-    rest = text.rpartition(heading)[2]
-    if heading == _UNPACKED:
-        return _unpacked_trailer(rest)
-    packed = _PACKED.match(rest)
-    parts, details, values = _parse_lines(unpack(packed[1]) if packed else "")
-    return Trailer(parts or None, details, values, damaged=not parts)
+def _checksums(plan: Plan, fields: Mapping[str, Any]) -> Iterator[str]:
+    pools = {node.name: pool.name for pool in plan.pools for node in pool.nodes}
+    for key, value in facts_of(fields).items():
+        yield f"{key}={checksum(value)}"
+        if key != "pools" or len(pools) <= _MOST_WORKERS:
+            for name, entry in entries_of(key, value).items():
+                parent = f"{key}/{pools[name]}" if key == "pools" else key
+                yield f"{parent}/{name}={checksum(entry)}"
 
 
-def _parse_lines(text: str) -> tuple[dict[str, str], dict[str, str], list[str]]:
-    parts: dict[str, str] = {}
-    details: dict[str, str] = {}
-    values: list[str] = []
-    for label, words in _LINE.findall(text):
-        if label == _VALUES:
-            values += _VALUE.findall(f" {words}")
-        elif label == _FIELDS:
-            parts.update(_ENTRY.findall(f" {words}"))
-        else:
-            entries = parts if _HOP.match(label) else details
-            entries.update((f"{label}/{name}", value) for name, value in _ENTRY.findall(f" {words}"))
-    return parts, details, values
+def read_original(plan: Plan, text: str) -> Original | None:
+    """What the text of the plan's file records. None if the comment is missing, damaged or invalid."""
+    try:
+        document = read_yaml(unpack(word_after(_HEADING, text)))
+    except DocumentError:
+        return None
+    problems: list[Problem] = []
+    record: _Record = decoder(_Record)(document.data, (), problems)
+    if problems or not {"hops"} <= record.copy.keys() <= COPIED:
+        return None
+    copied = {
+        field.name: decoder(field.type)(record.copy[field.key], (), problems)
+        if field.key in record.copy
+        else field.default
+        for field in fields_of(Plan)
+        if field.key in COPIED
+    }
+    return None if problems else _with_checksums(replace(plan, **copied), record.checksums)
 
 
-def _unpacked_trailer(text: str) -> Trailer:
-    parts, details, words = _parse_lines(text)
-    if parts.pop(_ALL, "") != checksum([details, words]):
-        return Trailer(parts or None, {}, [], damaged=True)
-    pairs = (word.split("=", 1) for word in words)
-    values = [f"{name}={_DIGIT_SEPARATOR.sub('', value).swapcase()}" for name, value in pairs]
-    count = str(len(parts))
-    return Trailer(parts or None, details, values, damaged=details.pop(_PART_COUNT, count) != count)
-
-
-def _old_trailer(text: str) -> Trailer:
-    before, separator, parts = text.rpartition(_OLD_PARTS)
-    if not separator:
-        return Trailer(None, {}, [])
-    details = dict(_ENTRY.findall(before.partition(_OLD_DETAILS)[2]))
-    if details and details.pop(_ALL, "") != checksum(details):
-        return Trailer(dict(_ENTRY.findall(parts)), {}, [], damaged=True)
-    values = [name.removeprefix(_OLD_VALUE) for name in details if name.startswith(_OLD_VALUE)]
-    return Trailer(dict(_ENTRY.findall(parts)), details, values)
-
-
-def checksum(value: object) -> str:
-    """The checksum of plain data."""
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:8]
+def _with_checksums(plan: Plan, words: tuple[str, ...]) -> Original:
+    checksums: dict[str, str] = {}
+    entries: dict[str, dict[str, str]] = {}
+    pools: dict[str, str] = {}
+    for word in words:
+        path, _, value = word.partition("=")
+        match path.split("/"):
+            case [key]:
+                checksums[key] = value
+            case [key, name]:
+                entries.setdefault(key, {})[name] = value
+            case [key, pool, name]:
+                entries.setdefault(key, {})[name] = value
+                pools[name] = pool
+    return Original(plan, checksums, entries, pools)

@@ -7,11 +7,11 @@ from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.text import some_of, visible
-from kubectl_upgrade.planfile.checksums import checksum_comments
 from kubectl_upgrade.planfile.findings import group_findings
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
+from kubectl_upgrade.planfile.trailer import trailer_lines
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
 from kubectl_upgrade.steps.control_plane import KubeadmPreflight
@@ -41,7 +41,7 @@ _HOP, _STAGE = "- ", "  - "
 
 def write(plan: Plan) -> str:
     """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2."""
-    return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *checksum_comments(plan)))
+    return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *trailer_lines(plan)))
 
 
 def _summary(plan: Plan) -> Iterator[str]:

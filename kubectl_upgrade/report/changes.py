@@ -67,6 +67,11 @@ def stage_changes(was: Plan, now: Plan) -> Iterator[Change]:
             yield Change("", None, after[name].written, name)
 
 
+def changes_in_stage(was: Stage, now: Stage, version: str) -> Iterator[Change]:
+    """Differences between two forms of a stage in the hop to this version, whatever their names."""
+    return _between(_complete(was, version), _complete(now, version), "")
+
+
 def in_words(value: Any) -> str:
     """Format plain data as one line of text, without truncating it."""
     if isinstance(value, dict) and "do" in value:

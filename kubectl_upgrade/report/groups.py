@@ -16,7 +16,7 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.inventory import ControlPlane, PoolNode
 from kubectl_upgrade.model.text import several
-from kubectl_upgrade.planfile.checksums import edited_parts
+from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.report.plan_warnings import warnings_of
@@ -118,8 +118,8 @@ def without_names(plan: Plan, file: bytes) -> Json:
     for finding in data.get("preflight", ()):
         finding |= {key: _replaced(finding[key], names) for key in ("node", "message", "fix", "diff") if key in finding}
     _blank_machines(data)
-    edits = edited_parts(plan, file)
-    return {**data, "edits": None if edits is None else [*map(str, edits)]}
+    edits = find_edits(plan, file)
+    return {**data, "edits": None if edits is None else [*map(str, edits.parts)]}
 
 
 def _placeholders(plan: Plan) -> Iterator[tuple[str, str]]:

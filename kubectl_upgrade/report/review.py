@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
 from kubectl_upgrade.model.text import several, some_of
-from kubectl_upgrade.planfile.checksums import Edit, edited_parts
+from kubectl_upgrade.planfile.edits import Edits, find_edits
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
 from kubectl_upgrade.report.departures import Departure, departures
@@ -47,13 +47,13 @@ class Review:
 
 def review(plan: Plan, file: bytes = b"") -> Review:
     """Review a valid plan. `file`: the bytes that it was read from."""
-    all_findings, edited, today = findings(plan), edited_parts(plan, file), datetime.now(UTC).date()
+    all_findings, edited, today = findings(plan), find_edits(plan, file), datetime.now(UTC).date()
     rows = overview(plan, today)
     summary = {
         "Nodes": rows.pop("Nodes"),
         **({"Duration": estimate(plan).line} if plan.hops else {}),
         **rows,
-        "Checks": _check_counts(all_findings, edited or []),
+        "Checks": _check_counts(all_findings, edited),
         "Edited": _edits(edited),
     }
     return Review(
@@ -66,17 +66,18 @@ def review(plan: Plan, file: bytes = b"") -> Review:
     )
 
 
-def _check_counts(all_findings: list[tuple[FindingText, list[str]]], edited: list[Edit]) -> str:
+def _check_counts(all_findings: list[tuple[FindingText, list[str]]], edited: Edits | None) -> str:
     counts = Counter(finding.result for finding, _ in all_findings)
     counted = ", ".join(several(counts[result], name) for result, name in _RESULTS.items() if counts[result])
-    if any(edit.part == "preflight" for edit in edited):
+    if edited and any(edit.part == "preflight" for edit in edited.parts):
         counted = f"unknown, because the findings were edited ({counted or 'none'} left)"
     return f"{counted or 'all passed'}; apply runs all checks again"
 
 
-def _edits(parts: list[Edit] | None) -> str:
-    if parts is None:
-        return "unknown: the file has no checksums"
+def _edits(edits: Edits | None) -> str:
+    if edits is None:
+        return "unknown: the file's checksums are missing or unreadable"
+    parts = edits.parts
     return f"yes: {some_of([*map(str, parts)], 20)}" if parts else "no, according to the checksums in the file"
 
 

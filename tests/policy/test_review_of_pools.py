@@ -13,7 +13,6 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.review import review
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.compatibility.samples import RELEASES
 from tests.support import golden
 from tests.support.label_pools import labelled, policy_choices
 
@@ -27,8 +26,6 @@ pools:
 """
 GPU = "- {name: gpu, selector: tier=gpu, maxUnavailable: 2, maxFailures: 2, drainTimeout: 30s}\n"
 TIERS = (*["web"] * 4, *["ceph"] * 6)
-(RELEASED,) = (release / "plans" for release in RELEASES if release.name == "43fdb2b3")
-UNPACKED = RELEASED.parents[1] / "cb53f1e9/plans"
 _PLANS = {}
 
 
@@ -88,12 +85,6 @@ def test_another_order_or_a_removed_worker_is_no_move():
     assert list(warnings(edited(planned(), (r".*name: w1, .*\n", "")))) == ["nodes-removed"]
 
 
-def test_a_move_is_noticed_in_a_released_plan():
-    text = (RELEASED / "policy-upgrade.yaml").read_text()
-    assert warnings(text) == warnings(moved(text, "w4", before="w2")) == {}
-    assert list(warnings(moved(text, "w1", before="w2"))) == ["nodes-moved"]
-
-
 @pytest.mark.parametrize(
     ("pattern", "value", "name"),
     [
@@ -117,23 +108,6 @@ def test_a_warning_covers_only_the_edit_that_causes_it():
     assert list(warnings(text)) == ["max-unavailable"]
     text = edited(text, (r'(targets: {pool: storage}\n +maxUnavailable: )"1"', r'\1"3"'))
     assert list(warnings(text)) == ["max-unavailable", "edited/maxUnavailable"]
-
-
-@pytest.mark.parametrize("plans", [RELEASED, UNPACKED], ids=["uncounted", "counted"])
-def test_a_stage_that_is_deleted_with_its_checksum_is_noticed(plans):
-    text = (plans / "policy-upgrade.yaml").read_text()
-    text = edited(text, (r"  - stage: web-canary\n(    .*\n)+", ""), (r" web-canary=\w+", ""))
-    assert {"removed/canary", "removed/soakSeconds"} <= warnings(text).keys()
-    without_counts = edited(text, (" canary=1", ""), (" soakSeconds=1", ""))
-    assert "no-checksums" in warnings(without_counts)
-    assert summary(text)["Edited"].startswith("yes")
-    assert summary(without_counts)["Edited"].startswith("yes")
-
-
-def test_a_field_that_is_deleted_with_its_checksum_is_noticed():
-    text = (UNPACKED / "policy-upgrade.yaml").read_text()
-    text = edited(text, (r"\navailability: .*", ""), (r" availability=\w+", ""))
-    assert list(warnings(text)) == ["no-checksums"]
 
 
 def test_the_summary_names_selectors_and_canaries():

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.planfile.checksums import edited_parts
+from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
@@ -65,8 +65,8 @@ def test_every_valid_edit_of_a_stage_changes_the_first_screen(name):
     valid = [one for one in edited if not check(one)]
     assert len(valid) > 10
     for one in valid:
-        assert (departures(one), overview(one)) != unedited, edited_parts(one, file)
-        assert edited_parts(one, file)
+        assert (departures(one), overview(one)) != unedited, find_edits(one, file).parts
+        assert find_edits(one, file).parts
 
 
 def test_flags_are_departures_too():
@@ -86,7 +86,7 @@ def test_a_renamed_stage_is_shown_with_all_its_steps():
 
 def test_checksums_survive_another_encoding():
     text = (PLANS / "three-control-planes.yaml").read_text().replace("\n", "\r\n")
-    assert edited_parts(example("three-control-planes"), text.encode("utf-16")) == []
+    assert find_edits(example("three-control-planes"), text.encode("utf-16")).parts == []
 
 
 @pytest.mark.slow

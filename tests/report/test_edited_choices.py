@@ -10,23 +10,21 @@ import pytest
 
 from kubectl_upgrade.documents.codec import fields_of, members
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.checksums import checksum_comments, edited_parts
+from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.plan import After, Plan, PlannedStep, Stage
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.trailer import COPIED, trailer_lines
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices
-from kubectl_upgrade.report.plan_warnings.edits import edits
+from kubectl_upgrade.report.plan_warnings.edits import edit_warnings
 from kubectl_upgrade.report.plan_warnings.harmless import MAY_DECREASE, MAY_INCREASE, SAFEST
 from kubectl_upgrade.steps import STEPS
-from tests.compatibility.samples import RELEASES
 from tests.support.plan_edits import PLANS, RiskyEdit
 from tests.support.stages import stage_named, without_stages
 
 PLAN = load_checked((PLANS / "single-control-plane.yaml").read_bytes(), "p")
 SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v1.schema.json").read_text())["$defs"]
 HARMLESS = {*MAY_INCREASE, *MAY_DECREASE, *SAFEST}
-UNPACKED = RELEASES[0].parent / "cb53f1e9" / "plans"
 
 
 def values_of(hint):
@@ -46,10 +44,10 @@ def values_of(hint):
 
 
 def warns(generated, edited):
-    """Do the checksums alone lead to a warning? The plans need not be valid."""
-    file = "\n".join(checksum_comments(generated)).encode()
-    parts = edited_parts(edited, file)
-    return any(edits(edited, file, parts, ())) or any(edited_choices(edited, file, parts, ()))
+    """Does the comparison alone lead to a warning? The values need not be valid, so the copies bypass the file."""
+    options = {field.name: getattr(PLAN, field.name) for field in fields_of(Plan) if field.key in COPIED}
+    edits = find_edits(edited, "\n".join(trailer_lines(replace(generated, **options))).encode())
+    return any(edit_warnings(edited, edits._replace(original=edits.original._replace(plan=generated)), ()))
 
 
 def with_stage(**fields):
@@ -65,8 +63,7 @@ def assert_edits_warn(kind, plan_with, but=()):
     for key in fields.keys() - set(but):
         first, *others = values_of(fields[key].type)
         for was, now in (pair for other in others for pair in ((first, other), (other, first))):
-            harmless = (key in MAY_INCREASE and now > was) or (key in MAY_DECREASE and now < was)
-            harmless |= key == "pools" and len({pool.name for pool in (*was, *now)}) > 1  # the only pool is renamed
+            harmless = (key in MAY_INCREASE and now > was) or (fields[key].spelling in MAY_DECREASE and now < was)
             plans = (plan_with(**{fields[key].name: value}) for value in (was, now))
             assert warns(*plans) != (harmless or SAFEST.get(key) == now), (key, was, now)
 
@@ -125,41 +122,25 @@ def test_a_removed_pool_stage_hides_no_removed_hook():
     (hop,) = PLAN.hops
     file = write(replace(PLAN, hops=(replace(hop, stages=(*hop.stages, hook)),))).encode()
     edited = replace(PLAN, hops=(without_stages(hop, "workers"),))
-    assert [one.name for one in warnings_of(edited, file, date(2027, 1, 1))] == ["nodes-left-behind", "edited/hook"]
+    found = warnings_of(edited, file, date(2027, 1, 1))
+    assert [one.name for one in found] == ["nodes-left-behind", "removed/after-hop"]
 
 
 def test_reordered_stages_are_a_warning():
     assert warns(PLAN, replace(PLAN, hops=(replace(PLAN.hops[0], stages=PLAN.hops[0].stages[::-1]),)))
 
 
-def test_a_released_plan_is_judged_without_recorded_values():
-    (release,) = (one for one in RELEASES if one.name == "aad00f73")
-    text = (release / "plans" / "canary-and-window.yaml").read_text()
-    assert names(text) == names(with_longer_timeouts(text)) == set()
-    assert names(text.replace("keepMajority: true", "keepMajority: false")) == {"edited/keepMajority"}
-    assert names(text.replace("soakSeconds: 600", "soakSeconds: 1")) == {"edited/canary"}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "directory", [PLANS, RELEASES[0].parent / "e9e9f789" / "plans", UNPACKED], ids=["new", "base64", "words"]
-)
-def test_recorded_values_survive_a_search_and_replace(directory):
-    text = (directory / "canary-and-window.yaml").read_text()
+def test_the_original_survives_a_search_and_replace():
+    text = (PLANS / "canary-and-window.yaml").read_text()
     assert names(text.replace("600", "700").replace("25%", "20%").replace("skip-node", "stop")) == set()
     assert names(text.replace("22:00", "21:00").replace("Berlin", "Paris")) == {"edited/window"}
     assert names(text.replace("pause: true", "pause: false").replace("\n", "\r\n")) == {"removed/pause"}
 
 
-def test_damaged_values_are_not_used():
-    text = (UNPACKED / "canary-and-window.yaml").read_text().replace("soakSeconds: 600", "soakSeconds: 700")
-    assert "no-checksums" in names(text.replace("soak_seconds=6_0_0", "soak_seconds=7_0_0"))
-
-
 def test_a_warning_names_a_field_as_new_plans_do():
     text = RiskyEdit([("workersAtOnce: 2", "workersAtOnce: 3")], []).text().encode()
     (warning,) = warnings_of(load_checked(text, "p"), text, date(2027, 1, 1))
-    assert warning.name == "edited/atOnce"
+    assert warning.name == "edited/workersAtOnce"
     assert "workersAtOnce" in warning.text
 
 

@@ -1,6 +1,5 @@
 """Warnings appear for every edit that removes something, agree with `apply`, and spare what is harmless."""
 
-import re
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
@@ -20,22 +19,20 @@ from kubectl_upgrade.report.plan_warnings.base import KINDS
 from kubectl_upgrade.report.plan_warnings.outdated_findings import PROMISES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from tests.compatibility.samples import RELEASES
 from tests.support.operator import Operator
 from tests.support.plan_edits import EDITS, PLANS, RiskyEdit
 from tests.support.pools import NEXT, NOW
 from tests.support.sample_facts import waivers
 
 TODAY = date(2027, 1, 1)
-(RELEASE_WITH_CHECKSUMS,) = (release for release in RELEASES if release.name == "45908930")
 
 
 def names(plan, file=None, today=TODAY):
     return [warning.name for warning in warnings_of(plan, file or write(plan).encode(), today)]
 
 
-def example(name, directory=PLANS):
-    return load_checked((directory / f"{name}.yaml").read_bytes(), name)
+def example(name):
+    return load_checked((PLANS / f"{name}.yaml").read_bytes(), name)
 
 
 def removals(stages):
@@ -56,11 +53,21 @@ def removals(stages):
     [
         *(example(name) for name in ("canary-and-window", "two-steps", "new-settings", "rollback", "patch-night")),
         example("machine-deployments"),
-        example("with-reboots-and-hooks", RELEASE_WITH_CHECKSUMS / "plans"),
     ],
     ids=lambda plan: plan.purpose,
 )
 def test_every_valid_removal_is_a_warning(plan):
+    assert_removals_warn(plan)
+
+
+@pytest.mark.repeated
+async def test_every_valid_removal_of_a_hook_or_reboot_is_a_warning():
+    hooks = dict.fromkeys(("before-drain", "after-drain", "before-uncordon", "after-uncordon"), f"sha256:{'0' * 64}")
+    options = Options(maintenance=Maintenance(updates="all", reboot="always"))
+    assert_removals_warn(await Operator(sample(3, 2, NOW), hooks=hooks).plan(NEXT, options))
+
+
+def assert_removals_warn(plan):
     (hop,) = plan.hops
     file = write(plan).encode()
     assert names(plan) == []
@@ -139,19 +146,6 @@ def test_a_blocker_that_plan_found_despite_its_waiver_still_blocks():
     waived = replace(blocked, waivers=waivers("cgroup-v1", until="2027-01-01"))
     assert names(waived) == ["blocker/cgroup-v1", "waiver/cgroup-v1"]
     assert names(waived, write(blocked).encode()) == ["waiver/cgroup-v1"]
-
-
-def test_a_released_file_without_detailed_checksums_still_shows_a_removed_node():
-    text = (RELEASE_WITH_CHECKSUMS / "plans" / "three-control-planes.yaml").read_text()
-    file = "".join(line for line in text.splitlines(keepends=True) if "name: w3" not in line).encode()
-    assert "edited/pools" in names(load_checked(file, "p"), file)
-
-
-@pytest.mark.parametrize(("lines", "expected"), [(" w3[,=]", "edited/pools"), ("window[:=]", "no-checksums")])
-def test_an_edit_that_also_deletes_checksums_is_still_a_warning(lines, expected):
-    text = (RELEASES[0].parent / "cb53f1e9/plans/canary-and-window.yaml").read_text()
-    file = re.sub(f".*({lines}).*\n", "", text).encode()
-    assert names(load_checked(file, "p"), file)[0] == expected
 
 
 @pytest.mark.parametrize("words", PROMISES)

@@ -59,7 +59,7 @@ EDITS = {
     ),
     "waiver of a finding removed": RiskyEdit(
         [(r"waivers:\n.*\n", ""), (r", ignorePreflightErrors: \[\w+\]", "")],
-        ["blocker/cgroup-v1", "edited/first-control-plane", "edited/other-control-planes", "edited/workers"],
+        ["blocker/cgroup-v1", "edited/ignorePreflightErrors"],
         example="with-a-waiver",
     ),
     "backup removed": RiskyEdit(
@@ -114,9 +114,9 @@ EDITS = {
     ),
     "kubeadm-preflight removed": RiskyEdit([(r".*do: kubeadm-preflight.*\n", "")], ["removed/kubeadm-preflight"]),
     "test pod and checksums removed": RiskyEdit(
-        [(r".*do: (try-pod|take-pod-baseline).*\n", ""), (r"(?s)# Checksums of.*", "")],
+        [(r".*do: (try-pod|take-pod-baseline).*\n", ""), (r"(?s)# Compressed copy.*", "")],
         ["removed/take-pod-baseline", "removed/try-pod", "no-checksums"],
-        ("unknown: the file has no checksums",),
+        ("unknown: the file's checksums are missing",),
     ),
     "w3 deleted from its pool": RiskyEdit([(r".*name: w3.*\n", "")], ["nodes-removed"], ("w3 removed",)),
     "three waivers until 2099": RiskyEdit(

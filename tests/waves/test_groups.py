@@ -126,7 +126,7 @@ def test_a_node_named_like_a_value_hides_nothing():
 
 def test_a_plan_without_its_checksums_is_reviewed_separately():
     text = renamed("three-control-planes", 1)
-    assert _shape(text) != _shape(text.partition("# Checksums")[0])
+    assert _shape(text) != _shape(text.partition("# Compressed copy")[0])
 
 
 @pytest.mark.slow

@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 from datetime import date
 
-from kubectl_upgrade.planfile.checksums import edited_parts
+from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices
-from kubectl_upgrade.report.plan_warnings.edits import edits
+from kubectl_upgrade.report.plan_warnings.edits import edit_warnings
 from kubectl_upgrade.report.plan_warnings.outdated_findings import outdated_findings
 from kubectl_upgrade.report.plan_warnings.refusals import refusals
 from kubectl_upgrade.report.plan_warnings.risks import risks, waivers
@@ -23,12 +22,10 @@ def warnings_of(plan: Plan, file: bytes, today: date) -> tuple[PlanWarning, ...]
 
 
 def _all(plan: Plan, file: bytes, today: date) -> Iterator[PlanWarning]:
-    parts = edited_parts(plan, file)
-    yield from refusals(plan, today, waivers_edited=parts is None or any(edit.part == "waivers" for edit in parts))
-    missing = list(missing_safeguards(plan))
-    warnings = [*risks(plan), *outdated_findings(plan), *missing]
-    warnings += edits(plan, file, parts, reported={warning.subject for warning in missing})
+    edits = find_edits(plan, file)
+    waivers_edited = edits is None or any(edit.part == "waivers" for edit in edits.parts)
+    yield from refusals(plan, today, waivers_edited=waivers_edited)
+    warnings = [*risks(plan), *outdated_findings(plan), *missing_safeguards(plan)]
     yield from warnings
-    if parts:
-        yield from edited_choices(plan, file, parts, reported={warning.name for warning in warnings})
+    yield from edit_warnings(plan, edits, reported={warning.name for warning in warnings})
     yield from waivers(plan, today)

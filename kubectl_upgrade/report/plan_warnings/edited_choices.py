@@ -1,29 +1,27 @@
-"""Edits of stages and of the plan's options. Each is a warning, unless it is harmless or has a warning of its own."""
+"""Warnings about edits of stages, options and waivers, except those that are harmless or have another warning."""
 
-from collections.abc import Collection, Iterator
-from dataclasses import MISSING
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
-from kubectl_upgrade import steps
 from kubectl_upgrade.documents.codec import encode, fields_of
 from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.planfile.checksums import Edit, generated_target_counts, stages_by_part, target_counts
-from kubectl_upgrade.planfile.choices import STEPS, Options, options_of, step_name
-from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.targets import MANAGED
-from kubectl_upgrade.report.changes import in_words
-from kubectl_upgrade.report.plan_warnings.added_risks import added_risks
+from kubectl_upgrade.planfile.edits import stages_by_part
+from kubectl_upgrade.planfile.plan import After, Plan, Stage
+from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.trailer import OPTIONS
+from kubectl_upgrade.report.changes import Change, changes_in_stage, in_words
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.harmless import is_harmless
-from kubectl_upgrade.report.plan_warnings.originals import Originals
-from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS
-from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.report.plan_warnings.omissions import abandoned_nodes, contents_of, is_reported_missing
+from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS, risks
 from kubectl_upgrade.steps.hooks import Hook
 
-# top-level fields that are options, not facts of the cluster
-PLAN_OPTIONS = frozenset({"availability", "mayLose", "recoveryLimitSeconds", "surge"})
-_MOST_RENAMED = 200
-_OWN_WARNINGS = {
+# in the path of a change: `steps[drain-node].onTimeout`, `after.pause`, `order of steps`
+_BEFORE_FIELD = re.compile(r"^(steps\[.*?\]\.|after\.|order of )")
+# field → the risk that an edit of it may cause
+_RISKS = {
     "unmanagedPods": "unmanaged-pods",
     "maxUnavailable": "max-unavailable",
     "maxFailures": "max-failures",
@@ -32,160 +30,149 @@ _OWN_WARNINGS = {
 }
 
 
-class _Change(NamedTuple):
+class _EditedField(NamedTuple):
     field: str
     was: Any
     now: Any
+    key: str = ""
+    """the place within the field's value, such as `from` in a window"""
     stage: str = ""
-    steps: tuple[str, ...] = ()
-    """the kinds of steps in that stage"""
-    spelling: str = ""
-    """the field's name in new plans"""
-    part: str = ""
-    """the name of the stage's checksum"""
-    of_hook: bool = False
 
 
-def edited_choices(plan: Plan, file: bytes, parts: list[Edit], reported: Collection[str]) -> Iterator[PlanWarning]:
-    """`parts`: the file's `edited_parts`. `reported`: the names of the plan's other warnings."""
-    originals, fields = Originals(plan, file), encode(plan)
-    stages = stages_by_part(fields)
-    removed = [edit.part for edit in parts if "/" in edit.part and edit.how == "removed"]
-    unmatched = dict.fromkeys(removed[:_MOST_RENAMED])
-    renamed: dict[str, str] = {}
-    restored: dict[str, Options] = {}
-    changes: list[_Change] = []
-    for part, how, _ in parts:
-        if part in PLAN_OPTIONS:
-            default = _default(Plan, part)
-            was = originals.field(part, default)
-            changes.append(_Change(part, "another value" if was is None else was, fields.get(part, default)))
-        elif part in stages:
-            now, hop = options_of(stages[part]), part.partition("/")[0]
-            former_names = [part] if how == "changed" else [name for name in unmatched if name.startswith(f"{hop}/")]
-            for name in former_names:
-                if original := originals.stage(name, now):
-                    changes += _changes(original, now, part)
-                    restored[part] = original
-                    renamed[part] = name
-                    unmatched.pop(name, None)
-                    break
-            else:
-                yield _edited_stage(part, how)
-    yield from _by_field(_without_warning(plan, changes, restored, reported))
-    has_removals = _has_reported_removals(plan, file, reported)
-    kinds, kept = {name.partition("/")[0] for name in reported}, set(renamed.values())
-    for part in removed:
-        default = originals.defaults.get(part)
-        if part not in kept and not (_is_removal_reported(default, reported) if default else has_removals):
-            yield _edited_stage(part, "removed")
-    if kinds.isdisjoint({"moved", "no-backup"}) and (moved := _moved(plan, originals.checksums, renamed)):
+def edited_choices(plan: Plan, original: Plan, reported: Collection[str]) -> Iterator[PlanWarning]:
+    """`reported`: the names of the plan's other warnings."""
+    generated, stages = stages_by_part(original), stages_by_part(plan)
+    former_names = _former_names(generated, stages)
+    yield from (_edited_stage(stages[part], "added") for part in stages if part not in former_names)
+    edited = {part: generated[name] for part, name in former_names.items() if generated[name] != stages[part]}
+    fields = [*_edited_options(plan, original), *_edited_waivers(plan, original)]
+    fields += (field for part in edited for field in _edited_fields(plan, edited, part, stages[part], reported))
+    yield from _by_field(field for field in fields if not is_harmless(plan, field.field, field.was, field.now))
+    yield from _removed_stages(plan, original, set(former_names.values()), reported)
+    has_warning = "no-backup" in reported or any(name.startswith("moved/") for name in reported)
+    if not has_warning and (moved := _moved(generated, stages, former_names)):
         yield PlanWarning("edited", "The order of the stages was edited", some_of(moved), "stages")
 
 
-def _edited_stage(part: str, how: str) -> PlanWarning:
-    stage = part.partition("/")[2]
-    return PlanWarning("edited", f"The stage {stage} was {how} after the plan was generated", subject=stage)
+def _former_names(generated: Mapping[str, Stage], stages: Mapping[str, Stage]) -> dict[str, str]:
+    """The name that each stage was generated with. Stages that were added have none.
+
+    A new stage counts as renamed if a missing one in its hop has the same steps, or the same targets and most steps.
+    The two are then compared in full, so a wrong match hides no edit.
+    """
+    missing = [name for name in generated if name not in stages]
+    names = {}
+    for part, stage in stages.items():
+        similar = (name for name in missing if name.partition("/")[0] == part.partition("/")[0])
+        if part in generated:
+            names[part] = part
+        elif name := next((name for name in similar if _is_similar(generated[name], stage)), ""):
+            names[part] = name
+            missing.remove(name)
+    return names
 
 
-def _default(kind: Any, key: str) -> Any:
-    return next(
-        (encode(field.default) for field in fields_of(kind) if field.key == key and field.default is not MISSING), None
-    )
+def _is_similar(was: Stage, now: Stage) -> bool:
+    before, after = ({planned.step.NAME for planned in stage.steps} for stage in (was, now))
+    return before == after or (was.targets == now.targets and len(before & after) > len(before) / 2)
 
 
-def _changes(was: Options, now: Options, part: str) -> Iterator[_Change]:
-    """The arguments of a step that was added or removed are part of the change of `steps`."""
-    kinds: dict[str, Any] = {step_name(step): steps.STEPS[step["do"]] for step in now[STEPS] if step in was[STEPS]}
-    kinds[""] = Stage
-    names = tuple(step["do"] for step in now[STEPS])
-    for option in was | now:
-        if option.step in kinds and was.get(option) != now.get(option):
-            default, field = _default(kinds[option.step], option.field), option.field.rpartition(".")[2]
-            spelling = next(
-                (candidate.spelling for candidate in fields_of(kinds[option.step]) if candidate.key == field), field
-            )
-            values = was.get(option, default), now.get(option, default)
-            of_hook = issubclass(kinds[option.step], Hook)
-            yield _Change(field, *values, part.partition("/")[2], names, spelling, part, of_hook)
+def _edited_stage(stage: Stage, how: str) -> PlanWarning:
+    return PlanWarning("edited", f"The stage {stage.stage} was {how} after the plan was generated", subject=stage.stage)
 
 
-def _without_warning(
-    plan: Plan, changes: list[_Change], originals: dict[str, Options], reported: Collection[str]
-) -> list[_Change]:
-    """The changes that are not harmless, and that no other warning describes."""
-    left = [change for change in changes if not is_harmless(plan, change.field, change.was, change.now)]
-    left = [change for change in left if not _is_reported(change, reported)]
-    parts = {change.part for change in left if _own_warning(change) in reported}
-    added = added_risks(plan, {part: originals[part] for part in parts})
-    return [change for change in left if _own_warning(change) not in added.get(change.part, ())]
+def _removed_stages(plan: Plan, original: Plan, kept: set[str], reported: Collection[str]) -> Iterator[PlanWarning]:
+    """Those whose absence no other warning describes. One without targets has lost its nodes, which has a warning."""
+    abandoned = abandoned_nodes(plan, original)
+    for hop, stage, targets in stages_of(original):
+        if f"{hop.to}/{stage.stage}" in kept or all(target.name in abandoned for target in targets):
+            continue
+        if not any(is_reported_missing(name, reported) for name in contents_of(stage)):
+            yield _edited_stage(stage, "removed")
 
 
-def _own_warning(change: _Change) -> str:
-    """The name of the risk that this change of a stage may cause, if any."""
-    is_short = isinstance(change.now, int) and change.now < SHORT_SECONDS and not change.of_hook
-    if not change.part or (change.field == "timeoutSeconds" and not is_short):
-        return ""
-    return _OWN_WARNINGS.get(change.field, "")
-
-
-def _has_reported_removals(plan: Plan, file: bytes, reported: Collection[str]) -> bool:
-    """Is there a warning about something that an edit has removed, as opposed to a flag such as --no-trial?"""
-    now = target_counts(plan)
-    fewer = (name for name, count in generated_target_counts(file).items() if now.get(name, 0) < count)
-    return any(f"removed/{name}" in reported for name in fewer)
-
-
-def _is_reported(change: _Change, reported: Collection[str]) -> bool:
-    """Does another warning describe this change? One --allow is then enough to accept it."""
-    field, was, now = change.field, change.was, change.now
-    if field == "steps":
-        kept = [step for step in was if step in now or not _is_missing(step["do"], reported)]
-        before, after = (
-            [step for step in step_list if f"moved/{step['do']}" not in reported] for step_list in (kept, now)
-        )
-        return before == after and len(kept) == len(now)
-    if field == "targets":
-        is_fewer = isinstance(was, list) and isinstance(now, list) and set(now) < set(was)
-        return is_fewer and all(_is_missing(step, reported) for step in change.steps)
-    return now is None and f"removed/{field}" in reported
-
-
-def _is_missing(step: str, reported: Collection[str]) -> bool:
-    return f"removed/{step}" in reported or (step == BackupEtcd.NAME and "no-backup" in reported)
-
-
-def _is_removal_reported(stage: dict[str, Any], reported: Collection[str]) -> bool:
-    """Does another warning describe the absence of this stage of the default plan?"""
-    of_workers = isinstance(stage["targets"], dict) or str(stage["targets"]) in MANAGED
-    missing = (_is_missing(step["do"], reported) for step in stage["steps"])
-    return (of_workers and "nodes-left-behind" in reported) or any(missing)
-
-
-def _by_field(changes: list[_Change]) -> Iterator[PlanWarning]:
-    """One warning for each field, with its values and their stages."""
-    values_by_field: dict[tuple[str, str], dict[str, dict[str, None]]] = {}
-    for change in changes:
-        names = change.field, change.spelling or change.field
-        stages = values_by_field.setdefault(names, {}).setdefault(_values(change.was, change.now), {})
-        stages.update({change.stage: None} if change.stage else {})
-    for (field, spelling), values in values_by_field.items():
-        details = (f"{text} in {some_of([*stages], 4)}" if stages else text for text, stages in values.items())
-        yield PlanWarning("edited", f"The field {spelling} was edited", "; ".join(details), field)
-
-
-def _values(was: Any, now: Any) -> str:
-    """`600 -> 1`. Of two mappings, only the keys that differ."""
-    if isinstance(was, dict) and isinstance(now, dict):
-        keys = (key for key in was | now if was.get(key) != now.get(key))
-        return ", ".join(f"{key} {_values(was.get(key), now.get(key))}" for key in keys)
-    return " -> ".join("not set" if value is None else in_words(value) for value in (was, now))
-
-
-def _moved(plan: Plan, generated: Collection[str], renamed: dict[str, str]) -> list[str]:
+def _moved(generated: Iterable[str], stages: Mapping[str, Stage], former_names: Mapping[str, str]) -> list[str]:
     """The stages at another position. Pools may be upgraded in any order."""
-    parts = ((f"{hop.to}/{stage.stage}", stage) for hop in plan.hops for stage in hop.stages)
-    now = {renamed.get(part, part): stage for part, stage in parts if renamed.get(part, part) in generated}
-    pairs = zip((part for part in generated if part in now), now, strict=True)
-    moved = [now[part] for before, part in pairs if before != part]
+    now = {name: stages[part] for part, name in former_names.items()}
+    pairs = zip((name for name in generated if name in now), now, strict=True)
+    moved = [now[name] for before, name in pairs if before != name]
     return [] if all(stage.works_on_pool for stage in moved) else [stage.stage for stage in moved]
+
+
+def _edited_options(plan: Plan, original: Plan) -> Iterator[_EditedField]:
+    for field in fields_of(Plan):
+        if field.key in OPTIONS and (was := getattr(original, field.name)) != (now := getattr(plan, field.name)):
+            yield _EditedField(field.key, encode(was), encode(now))
+
+
+def _edited_waivers(plan: Plan, original: Plan) -> Iterator[_EditedField]:
+    """Edits of what a waiver covers. Its own warning shows its reason and date, and also that it was added."""
+    generated = {waiver.check: waiver for waiver in original.waivers}
+    for waiver in plan.waivers:
+        was, now = encode(generated.get(waiver.check, waiver)), encode(waiver)
+        for key in was | now:
+            if key not in {"reason", "until"} and was.get(key) != now.get(key):
+                yield _EditedField("waivers", was.get(key), now.get(key), f"{waiver.check} {key}")
+
+
+def _edited_fields(
+    plan: Plan, edited: Mapping[str, Stage], part: str, stage: Stage, reported: Collection[str]
+) -> Iterator[_EditedField]:
+    """The edits of one stage that no other warning describes. `edited`: the originals of all edited stages."""
+    was, now = (replace(one, after=one.after or After()) for one in (edited[part], stage))
+    hooks = tuple(f"steps[{planned.name}]" for planned in stage.steps if isinstance(planned.step, Hook))
+    for change in changes_in_stage(was, now, version=part.partition("/")[0]):
+        field, _, key = _BEFORE_FIELD.sub("", change.path).partition(".")
+        field = "steps" if field == "do" else field.partition("[")[0]
+        risk = _RISKS.get(field, "")
+        if field == "timeoutSeconds" and (change.path.startswith(hooks) or (change.now or 0) >= SHORT_SECONDS):
+            risk = ""
+        if risk in reported and risk in _added_risks(plan, edited, part):
+            continue
+        if key or not _is_reported(field, change, stage, reported):
+            yield _EditedField(field, change.was, change.now, key, stage.stage)
+
+
+def _is_reported(field: str, change: Change, stage: Stage, reported: Collection[str]) -> bool:
+    """Does a warning about something missing or moved describe this change? One --allow then accepts both."""
+    if change.path == "order of steps":
+        moved = {planned.name for planned in stage.steps if f"moved/{planned.step.NAME}" in reported}
+        return [name for name in change.was if name not in moved] == [name for name in change.now if name not in moved]
+    if change.now is None:
+        return is_reported_missing(change.was["do"] if field == "steps" else field, reported)
+    is_list = field == "targets" and isinstance(change.was, list) and isinstance(change.now, list)
+    is_fewer = is_list and set(change.now) < set(change.was)
+    return is_fewer and all(is_reported_missing(planned.step.NAME, reported) for planned in stage.steps)
+
+
+def _added_risks(plan: Plan, edited: Mapping[str, Stage], part: str) -> set[str]:
+    """The warnings that the edits of this stage alone add to the generated plan.
+
+    Only such a warning also stands for the edit. If the generated plan had it already, or another stage causes it,
+    whoever allowed it meant something else.
+    """
+    others = {name: stage for name, stage in edited.items() if name != part}
+    return _risks_with(plan, others) - _risks_with(plan, edited)
+
+
+def _risks_with(plan: Plan, originals: Mapping[str, Stage]) -> set[str]:
+    """The risks with these stages restored. They keep their targets, because their former pools may be gone."""
+    hops = []
+    for hop in plan.hops:
+        stages = (
+            replace(originals.get(f"{hop.to}/{stage.stage}", stage), targets=stage.targets) for stage in hop.stages
+        )
+        hops.append(replace(hop, stages=tuple(stages)))
+    return {warning.name for warning in risks(replace(plan, hops=tuple(hops)))}
+
+
+def _by_field(edits: Iterable[_EditedField]) -> Iterator[PlanWarning]:
+    """One warning for each field, with its values and their stages."""
+    values_by_field: dict[str, dict[str, dict[str, None]]] = {}
+    for edit in edits:
+        was, now = ("not set" if value is None else in_words(value) for value in (edit.was, edit.now))
+        stages = values_by_field.setdefault(edit.field, {}).setdefault(f"{edit.key} {was} -> {now}".lstrip(), {})
+        stages.update({edit.stage: None} if edit.stage else {})
+    for field, values in values_by_field.items():
+        details = (f"{text} in {some_of([*stages], 4)}" if stages else text for text, stages in values.items())
+        yield PlanWarning("edited", f"The field {field} was edited", "; ".join(details), field)

@@ -9,7 +9,7 @@ from kubectl_upgrade.planfile.plan import Plan
 MAY_INCREASE = frozenset(
     {"timeoutSeconds", "maxTimeoutSeconds", "limitSeconds", "stallSeconds", "recoveryLimitSeconds", "soakSeconds"}
 )
-MAY_DECREASE = frozenset({"maxUnavailable", "maxFailures", "atOnce"})
+MAY_DECREASE = frozenset({"maxUnavailable", "maxFailures", "workersAtOnce"})
 SAFEST = {
     "onTimeout": "stop",
     "emptyDir": "stop",
