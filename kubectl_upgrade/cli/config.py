@@ -21,6 +21,7 @@ from kubectl_upgrade.model.names import (
     OFFICIAL_CONTAINERD_URL,
     OFFICIAL_PACKAGES_URL,
 )
+from kubectl_upgrade.model.units import duration_seconds
 
 _CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
 
@@ -29,7 +30,6 @@ _NAME = r"[A-Za-z0-9_][A-Za-z0-9._-]*"
 # also names from a directory service: ann@corp.example, CORP\ann
 _USER = r"[A-Za-z0-9_][A-Za-z0-9._@+\\-]*"
 _HOST = rf"({_NAME}@)?({_NAME}|\[[0-9A-Fa-f:.]+\])(:[0-9]{{1,5}})?"
-_UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 # the same as nodes accept in /etc/upgrade-cp/binaries
 _BINARIES_URL = r"(?=[A-Za-z0-9._~:/%+{}-]+\Z)(https://[^/]+|file://)/.*\{version\}.*"
 _PACKAGES_URL = _BINARIES_URL.replace("version", "minor")
@@ -57,12 +57,10 @@ class Chosen:
 
 def seconds(text: str) -> float:
     """Parse a duration as kubectl does: `30`, `10s`, `1m30s`; 0 means no limit."""
-    if re.fullmatch(r"[0-9]+", text):
-        return float(text)
-    parts = re.findall(r"([0-9]+(?:\.[0-9]+)?)(ms|[hms])", text)
-    if not parts or "".join(map("".join, parts)) != text:
-        raise ValueError("expected: seconds, or a duration such as 10s or 2m")
-    return sum(float(number) * _UNITS[unit] for number, unit in parts)
+    with suppress(ValueError):
+        if (length := duration_seconds(f"{text}s" if text.isdecimal() else text)) >= 0:
+            return length
+    raise ValueError("expected: seconds, or a duration such as 10s or 2m")
 
 
 def _path(text: str) -> Path:

@@ -4,6 +4,9 @@ import os
 from functools import cache
 from pathlib import Path
 
+from platformdirs import user_config_path
+from platformdirs.unix import Unix
+
 from kubectl_upgrade.cli.terminal.output import notify
 
 
@@ -12,13 +15,9 @@ def in_config_directory(name: str, native: Path | None = None) -> Path:
 
     If `native`, the system's own directory, has the file, that one is used. It differs only on macOS.
     """
-    from platformdirs import user_config_path
-
-    home = os.environ.get("XDG_CONFIG_HOME", "")
-    # a relative XDG_CONFIG_HOME is invalid, and would differ in each working directory
-    documented = (Path(home) if home.startswith("/") else Path.home() / ".config") / "upgrade-cp" / name
-    other = (native or user_config_path("upgrade-cp", appauthor=False)) / name
-    if not other.is_absolute() or not os.access(other, os.F_OK):
+    documented = Unix("upgrade-cp").user_config_path / name
+    other = (native or user_config_path("upgrade-cp")) / name
+    if not os.access(other, os.F_OK):
         return documented
     if os.access(documented, os.F_OK) and not documented.samefile(other):
         _warn_once(f"warning: {documented} is ignored, because {other} exists; keep only one of them")

@@ -4,7 +4,6 @@ import re
 
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
 from kubectl_upgrade.model.names import POLICY_KIND
-from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND
 
 _KIND = re.compile(rf"""(?:^|[\r\n])[ \t]*["']?kind["']?[ \t]*:[^\w\n]{{0,80}}{POLICY_KIND}\b""")
@@ -14,7 +13,8 @@ _OF_PLANS = ("madeBy", "hops")
 
 def is_policy(data: bytes) -> bool:
     """Is the file meant as a policy? Its `kind` may be missing or misspelled, and its YAML may be invalid."""
-    text = data.decode(encoding_of(data), errors="replace")
+    # the keys are ASCII, so they can be found in a file of any encoding, also one that will be refused
+    text = data.replace(b"\0", b"").decode("ascii", errors="ignore")
     if POLICY_KIND not in text and any(key in text for key in _OF_PLANS):  # a large plan is not parsed twice
         return False
     try:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
-from kubectl_upgrade.documents.yaml import plain_yaml
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.redaction import MASK, Redactor, mask
 from kubectl_upgrade.model.text import escape_for_terminal
 
@@ -45,7 +45,7 @@ type Layout = Callable[[Any, Redactor], Iterator[Line]]
 def parsed_yaml(text: str) -> Any:
     """A mapping, or None if the text is empty."""
     try:
-        document = plain_yaml(text, "it")
+        document = only_document(text, max_aliased=0)  # an alias could show a secret under a harmless key
     except ValueError as error:
         raise NotComparableError("it is not plain YAML") from error
     if document is not None and not isinstance(document, dict):

@@ -12,7 +12,7 @@ import yaml
 from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem, Where, format_location, quote_value
 from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.text import UNSEEN, encoding_of
+from kubectl_upgrade.model.text import UNSEEN
 
 type Plain = Scalar | list[Plain] | dict[str, Plain]
 # line and column, both from 1
@@ -77,7 +77,7 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
     """
     if len(data) > MAX_BYTES:
         raise DocumentError((1, 1), f"the file has {len(data)} bytes, but the limit is {MAX_BYTES}")
-    text = _text(data, own=own)
+    text = _visible_text(data, own=own)
     composer = _Composer(text, anchors, decimals_as_text=own)
     try:
         header = "\n".join(takewhile(lambda line: line.startswith("#"), text.splitlines()))
@@ -98,15 +98,27 @@ def _pasted(text: str) -> str:
     return "replace its no-break spaces (U+00A0) with plain spaces" if "\N{NO-BREAK SPACE}" in text else ""
 
 
-def _text(data: bytes, *, own: bool) -> str:
-    encoding = encoding_of(data)
+class _Decoder(yaml.reader.Reader):
+    """PyYAML's decoder, without its check of characters: ours names the line, and what to do."""
+
+    def check_printable(self, data: str) -> None:
+        pass
+
+
+def yaml_text(data: bytes) -> str:
+    """The text of a YAML file, which may be UTF-8 or UTF-16. Raises DocumentError for any other encoding."""
     try:
-        text = data.decode(encoding)
-    except UnicodeDecodeError as error:
-        position = (data.count(b"\n", 0, error.start) + 1, 1)
-        raise DocumentError(position, f"the file is not {encoding.removesuffix('-sig').upper()}", _SAVE) from error
+        text: str = _Decoder(data).buffer.removeprefix("\N{BYTE ORDER MARK}").removesuffix("\0")
+    except yaml.reader.ReaderError as error:
+        position = (data.count(b"\n", 0, error.position) + 1, 1)
+        raise DocumentError(position, f"the file is not {error.encoding.upper()}", _SAVE) from error
     if "\0" in text[:4]:
         raise DocumentError((1, 1), "the file is UTF-16 or UTF-32 without a byte order mark", _SAVE)
+    return text
+
+
+def _visible_text(data: bytes, *, own: bool) -> str:
+    text = yaml_text(data)
     unseen = _unseen_outside_comments(text) if own else _UNSEEN.search(text)
     if unseen:
         start = text.rfind("\n", 0, unseen.start())
@@ -279,25 +291,3 @@ def resolve(text: str) -> Scalar:
     if kind == "float":
         return float(text.lower().replace(".inf", "inf").replace(".nan", "nan"))
     return int(match[kind], _BASES[kind])
-
-
-# the parser recurses in C, where a stack overflow ends the process
-_MAX_PLAIN_DEPTH = 100
-
-
-def plain_yaml(text: str, what: str) -> Any:
-    """Read YAML that was written for other tools. Raises ValueError if it is invalid or has aliases, because a few
-    lines of aliases can expand to more than fits in memory.
-    """
-    try:
-        depth = 0
-        for event in yaml.parse(text, yaml.CSafeLoader):
-            if isinstance(event, yaml.AliasEvent):
-                raise ParseError(f"{what} has YAML aliases, which are not supported")
-            depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
-            if depth > _MAX_PLAIN_DEPTH:
-                raise ParseError(f"{what} is nested too deeply")
-        return yaml.load(text, yaml.CSafeLoader)
-    except yaml.YAMLError as error:
-        # the parser's message might quote a secret
-        raise ParseError(f"{what} is not valid YAML") from error

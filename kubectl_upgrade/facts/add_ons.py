@@ -6,8 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document, only_document
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model import journal_event
@@ -15,7 +14,7 @@ from kubectl_upgrade.model.configuration import ComponentFlags, component_flags,
 from kubectl_upgrade.model.containerd import containerd_version
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
@@ -37,10 +36,10 @@ async def read_add_ons(cluster: Cluster) -> AddOns:
         if_there(cluster.get(f"{CONFIG_MAPS}/coredns"), "get the ConfigMap coredns"),
         if_there(cluster.list(DEPLOYMENTS, labels=DNS_LABEL), "list Deployments in kube-system"),
     )
-    text = _value(dns, _DNS_KEY)
+    configuration, text = _parsable(_value(proxy, _PROXY_KEY)), _value(dns, _DNS_KEY)
     return AddOns(
-        kube_proxy=_yaml(_value(proxy, _PROXY_KEY)),
-        kube_proxy_mode=_mode(_value(proxy, _PROXY_KEY)),
+        kube_proxy=configuration,
+        kube_proxy_mode=_mode(configuration),
         kube_proxy_server=_server(_value(proxy, "kubeconfig.conf")),
         corefile=corefile(text) if isinstance(text, str) else text,
         dns_images=deployments if isinstance(deployments, Unknown) else tuple(map(_image, deployments or ())),
@@ -56,35 +55,37 @@ def _value(config_map: Maybe[Json | None], key: str) -> Maybe[str | Broken | Non
 
 
 def _mode(configuration: Maybe[str | Broken | None]) -> str | None:
-    if not isinstance(configuration, str):
-        return None
-    try:
-        documents = list(yaml.load_all(configuration, yaml.CSafeLoader))
-    except yaml.YAMLError, ValueError:
-        return None
-    return next((str(document.get("mode") or "") for document in documents if isinstance(document, dict)), None)
+    return str(_proxy_configuration(configuration).get("mode") or "") if isinstance(configuration, str) else None
 
 
 def _server(kubeconfig: Maybe[str | Broken | None]) -> str:
     if not isinstance(kubeconfig, str):
         return ""
     try:
-        (cluster,) = yaml.load(kubeconfig, yaml.CSafeLoader)["clusters"]
+        (cluster,) = first_document(kubeconfig)["clusters"]
         return str(cluster["cluster"]["server"]).removeprefix("https://")
-    except yaml.YAMLError, ValueError, KeyError, TypeError:
+    except ValueError, KeyError, TypeError:
         return ""
 
 
-def _yaml(text: Maybe[str | Broken | None]) -> Maybe[str | Broken | None]:
-    if not isinstance(text, str):
-        return text
+def _parsable(text: Maybe[str | Broken | None]) -> Maybe[str | Broken | None]:
+    """The text of kube-proxy's configuration, or Broken if it cannot be parsed."""
+    if isinstance(text, str):
+        try:
+            _proxy_configuration(text)
+        except ParseError as error:
+            return Broken(why=str(error))
+    return text
+
+
+def _proxy_configuration(text: str) -> Json:
     try:
-        documents = list(yaml.load_all(text, yaml.CSafeLoader))
-    except (yaml.YAMLError, ValueError) as error:
-        return Broken(why=f"its {_PROXY_KEY} is not valid YAML: {parse_failure(error)}")
-    return (
-        text if any(isinstance(document, dict) for document in documents) else Broken(why=f"its {_PROXY_KEY} is empty")
-    )
+        mappings = [document for document in all_documents(text) if isinstance(document, dict)]
+    except ParseError as error:
+        raise ParseError(f"its {_PROXY_KEY} is not valid YAML: {error}") from error
+    if not mappings:
+        raise ParseError(f"its {_PROXY_KEY} is empty")
+    return mappings[0]
 
 
 def _image(deployment: Json) -> str:
@@ -127,9 +128,9 @@ def _kube_proxy_version(daemon_set: Json) -> Version | Unknown:
 def proxy_gates(text: str) -> ComponentFlags | Unknown:
     """Feature gates in a KubeProxyConfiguration."""
     try:
-        configuration = yaml.load(text, yaml.CSafeLoader)
+        configuration = only_document(text)
         return component_flags("kube-proxy", "featureGates", (), settings(configuration.get("featureGates") or {}))
-    except (yaml.YAMLError, TypeError, ValueError, AttributeError) as error:
+    except (TypeError, ValueError, AttributeError) as error:
         return Unknown(f"its config.conf could not be parsed: {parse_failure(error)}")
 
 

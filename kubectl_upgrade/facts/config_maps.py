@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator
 from hashlib import sha256
 from typing import Any
 
-from kubectl_upgrade.documents.yaml import plain_yaml
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.add_ons import corefile_settings
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.facts.kubeadm_config import duration_seconds, emulation, etcd_pin
+from kubectl_upgrade.facts.kubeadm_config import emulation, etcd_pin
 from kubectl_upgrade.facts.kubelet_config import has_value
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import NotFoundError
@@ -18,6 +18,7 @@ from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.kept_settings import WORKLOADS
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 
@@ -124,7 +125,7 @@ def _described(name: str) -> str:
 
 
 def _document(config_map: Json, key: str) -> dict[str, Any]:
-    document = plain_yaml(config_map["data"][key], key)
+    document = only_document(config_map["data"][key])
     if not isinstance(document, dict):
         raise TypeError(f"{key} is not a mapping")
     return document
@@ -170,7 +171,7 @@ def _leaves(value: Any, place: str) -> Iterator[tuple[str, str]]:
             fields = {key: below for key, below in entry.items() if below and key != "name"}
             yield f"{place}.{entry['name']}", _json(fields.get("value", "") if fields.keys() <= {"value"} else fields)
     elif place.endswith("ValidityPeriod") and value:
-        yield place, _json(duration_seconds(value))  # kubeadm rewrites 17520h as 17520h0m0s
+        yield place, _json(int(duration_seconds(value)))  # kubeadm rewrites 17520h as 17520h0m0s
     elif has_value(value) or ".extraArgs." in place:
         yield place, _json(value)
 

@@ -1,12 +1,10 @@
 """Reads ClusterConfiguration from the ConfigMap kube-system/kubeadm-config."""
 
-import re
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Literal
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.kubeadm_config_edits import NONE, why_not_emulating
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.endpoint import host_and_port
@@ -15,6 +13,7 @@ from kubectl_upgrade.model.etcd import EtcdPin
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, Emulation, KubeadmConfig, emulated_line
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
 from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
 
@@ -33,14 +32,14 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
     """
     try:
         text = config_map["data"]["ClusterConfiguration"]
-        config = _parse(yaml.load(text, yaml.CSafeLoader))
+        config = _parse(only_document(text))
         return replace(
             config,
             etcd_pin=etcd_pin(config_map),
             emulation=emulation(config_map),
             why_not_emulating=why_not_emulating(text),
         )
-    except (yaml.YAMLError, KeyError, TypeError, ValueError, AttributeError) as error:
+    except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise PreflightError(
             f"reading ClusterConfiguration in the ConfigMap kube-system/kubeadm-config: {parse_failure(error)}",
             "kubeadm cannot use it for an upgrade either; correct it: kubectl -n kube-system edit cm kubeadm-config",
@@ -91,7 +90,7 @@ def _parse(configuration: Any) -> KubeadmConfig:
         api_version=_text(configuration, "apiVersion"),
         dns_disabled=may_disable and dns.get("disabled") is True,
         proxy_disabled=may_disable and _mapping(configuration.get("proxy") or {}, "proxy").get("disabled") is True,
-        certificate_seconds=duration_seconds(_text(configuration, "certificateValidityPeriod") or _VALIDITY),
+        certificate_seconds=int(duration_seconds(_text(configuration, "certificateValidityPeriod") or _VALIDITY)),
         certificate_names=tuple(_certificate_names(configuration)),
         etcd_data=_text(local, "dataDir") or "/var/lib/etcd",
         needed_paths=tuple(_needed_paths(configuration, external)),
@@ -164,15 +163,6 @@ def _arguments(section: dict[str, Any]) -> list[tuple[str, str]]:
     if isinstance(arguments, dict):
         return [(str(name), str(value)) for name, value in arguments.items()]
     return [(_text(argument, "name"), str(argument.get("value", ""))) for argument in arguments]
-
-
-_DURATION = re.compile(r"([0-9.]+)([a-zµ]+)")
-_UNITS = {"h": 3600, "m": 60, "s": 1}
-
-
-def duration_seconds(duration: str) -> int:
-    """Parse a Go duration such as `8760h0m0s`. Fractions of a second are ignored."""
-    return int(sum(float(number) * _UNITS.get(unit, 0) for number, unit in _DURATION.findall(duration)))
 
 
 def _mapping(value: Any, name: str) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from ruamel.yaml.comments import CommentedMap, CommentedSeq
 from ruamel.yaml.error import YAMLError
 from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.configuration import without_gates
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
@@ -121,14 +122,11 @@ def _round_trip() -> YAML:
 
 
 def _load(text: str, kind: str = "ClusterConfiguration") -> CommentedMap:
+    only_document(text, max_aliased=0)  # through an alias, an edit could change several places
     try:
-        document = _round_trip().load(text)
-        has_alias = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.CSafeLoader))
-    except (YAMLError, yaml.YAMLError) as error:
+        return _mapping(_round_trip().load(text), kind)
+    except YAMLError as error:
         raise ParseError(parse_failure(error)) from error
-    if has_alias:
-        raise ParseError(f"{kind} has a YAML alias, so an edit could change several places")
-    return _mapping(document, kind)
 
 
 def _dump(document: CommentedMap) -> str:

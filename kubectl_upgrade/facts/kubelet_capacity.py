@@ -4,12 +4,10 @@ A kubelet that starts admits all of its pods again, and fails those that it woul
 """
 
 import json
-import re
 from collections.abc import Callable, Mapping
-from decimal import Decimal
 from typing import Any
 
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.units import amount
 
 # defaults from pkg/kubelet/apis/config/v1beta1/defaults.go and pkg/kubelet/eviction/defaults_linux.go
 _MAX_PODS = 110
@@ -19,14 +17,6 @@ _EVICTION_HARD = {
     "nodefs.inodesFree": "5%",
     "imagefs.available": "15%",
     "imagefs.inodesFree": "5%",
-}
-_QUANTITY = re.compile(r"([0-9]+(?:\.[0-9]+)?)(%|[mkMGT]|[KMGT]i|)")
-_FACTORS: Mapping[str, Decimal | int] = {
-    "": 1,
-    "%": 1,
-    "m": Decimal("0.001"),
-    **{unit: 1000**power for power, unit in enumerate("kMGT", 1)},
-    **{f"{unit}i": 1024**power for power, unit in enumerate("KMGT", 1)},
 }
 # Any change of these can make the kubelet reject, evict or restart pods, and their values have no order.
 _UNORDERED = (
@@ -69,17 +59,9 @@ def _any_higher(before: Mapping[str, object] | None, after: Mapping[str, object]
 def _is_higher(before: str, after: str) -> bool:
     if before == after:
         return False
-    old, new = amount(before), amount(after)
+    old, new = amount(before.removesuffix("%")), amount(after.removesuffix("%"))
     # a percentage and a size cannot be compared without the node's capacity
     return new > old or (new > 0 and before.endswith("%") != after.endswith("%"))
-
-
-def amount(quantity: str) -> Decimal:
-    """The value of a quantity, such as `100Mi`. Raises ValueError for other text."""
-    match = _QUANTITY.fullmatch(quantity)
-    if match is None:
-        raise ParseError(quantity)
-    return Decimal(match[1]) * _FACTORS[match[2]]
 
 
 def _limit_is_lower(before: int | None, after: int | None) -> bool:

@@ -5,8 +5,7 @@ from collections.abc import Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY
@@ -78,9 +77,9 @@ def feature_gates(config_map: Json) -> ComponentFlags:
 
 def _configuration(config_map: Json) -> dict[str, Any]:
     try:
-        configuration = yaml.load(config_map["data"]["kubelet"], yaml.CSafeLoader)
+        configuration = only_document(config_map["data"]["kubelet"])
         return {**configuration, "featureGates": {**(configuration.get("featureGates") or {})}}
-    except (yaml.YAMLError, ValueError, KeyError, TypeError, AttributeError) as error:
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise PreflightError(
             f"reading KubeletConfiguration in the ConfigMap kube-system/kubelet-config: {parse_failure(error)}",
             "kubeadm cannot use it for an upgrade either; correct it: kubectl -n kube-system edit cm kubelet-config",

@@ -5,8 +5,7 @@ from collections.abc import Callable, Container, Coroutine
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity, objects
@@ -221,7 +220,7 @@ class ModelCluster:
         """Read kubeadm-config after a client changed it: kubeadm uses its etcd tag and its components' arguments."""
         there = self.store.find(CONFIG_MAPS, "kubeadm-config", objects.KUBE_SYSTEM)
         if there is not None:
-            config = yaml.safe_load(there["data"]["ClusterConfiguration"])
+            config = only_document(there["data"]["ClusterConfiguration"])
             self.configuration.etcd_tag = config["etcd"].get("local", {}).get("imageTag", "none")
             self.configuration.take_arguments(config)
 

@@ -3,8 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_line
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.releases import release
@@ -132,7 +131,7 @@ def _image(name: str, repository: str, tag: str, *, disabled: bool = False) -> l
 def _gates(text: str) -> list[str]:
     """The feature gates of a component's configuration. The API server stores any text, also one that is not YAML."""
     try:
-        configuration = yaml.safe_load(text)
-    except yaml.YAMLError:
+        configuration = only_document(text)
+    except ValueError:
         return []
     return list(configuration.get("featureGates") or ()) if isinstance(configuration, dict) else []

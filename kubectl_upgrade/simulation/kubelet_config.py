@@ -4,6 +4,7 @@ from typing import Any
 
 import yaml
 
+from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.kubelet_config import last_change, last_upload
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.cluster import ModelCluster
@@ -66,4 +67,4 @@ def _edits(node: Node, baseline: KubeletBaseline, now: dict[str, Any]) -> dict[s
 
 
 def _fields(text: str) -> dict[str, Any]:
-    return yaml.load(text, yaml.CSafeLoader) or {}
+    return only_document(text) or {}

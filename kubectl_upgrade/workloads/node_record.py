@@ -5,9 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.facts.kubelet_capacity import amount
 from kubectl_upgrade.facts.pods import controller, is_ready
 from kubectl_upgrade.model.names import HARMLESS_TAINTS
+from kubectl_upgrade.model.units import amount
 from kubectl_upgrade.workloads.health import NODE, Baseline, Health, Replica, Workload
 from kubectl_upgrade.workloads.other_owners import CustomOwner
 from kubectl_upgrade.workloads.regressions import Regression

@@ -14,7 +14,6 @@ from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, RenewalError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError, PluginMissingError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig
 
@@ -136,8 +135,9 @@ class Credentials:
         """Read the token file, which the kubelet of a pod replaces every hour; if it is gone, use the last token."""
         if path := self._user.get("tokenFile"):
             try:
-                data = read_limited(Path(path))
-                self._last_token = data.decode(encoding_of(data)).strip() or self._last_token
+                self._last_token = read_limited(Path(path)).decode("utf-8-sig").strip() or self._last_token
+            except UnicodeError:
+                raise ParseError(f"the token file {path} is not UTF-8; save it as UTF-8") from None
             except OSError:
                 if not self._last_token:
                     raise

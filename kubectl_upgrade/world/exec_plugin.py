@@ -12,9 +12,8 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-import yaml
-
-from kubectl_upgrade.documents.limits import load_limited, read_limited
+from kubectl_upgrade.documents.guarded_yaml import all_documents
+from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.world.kubeconfig_file import Entry
 from kubectl_upgrade.world.pending import track_wait
@@ -202,8 +201,8 @@ def _preferences(kuberc: str) -> dict[str, Any]:
     if not named and not path.exists():
         return {}
     try:
-        documents = list(load_limited(read_limited(path), yaml.CSafeLoader))
-    except (OSError, yaml.YAMLError) as error:
+        documents = list(all_documents(read_limited(path)))
+    except (OSError, ParseError) as error:
         raise ParseError(f"kuberc {path}: {parse_failure(error)}") from error
     preferences = (
         document for document in documents if isinstance(document, dict) and document.get("kind") == "Preference"

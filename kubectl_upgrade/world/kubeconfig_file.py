@@ -6,11 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import yaml
-
-from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, load_limited, read_limited
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.model.text import encoding_of
+from kubectl_upgrade.documents.guarded_yaml import first_document
+from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, read_limited
+from kubectl_upgrade.model.parse_errors import ParseError
 
 type Entry = dict[str, Any]
 
@@ -24,15 +22,6 @@ _TEXTS = {*_PATHS, *_BYTES, "server", "tls-server-name", "proxy-url", "token", "
 _TEXTS |= {"cluster", "user", "namespace"}
 
 
-class _Loader(yaml.CSafeLoader):
-    """Reads dates as text: a context may be named `2026-01-01`."""
-
-    yaml_implicit_resolvers = {  # noqa: RUF012 - as in the class above
-        first: [(tag, form) for tag, form in resolvers if tag != "tag:yaml.org,2002:timestamp"]
-        for first, resolvers in yaml.CSafeLoader.yaml_implicit_resolvers.items()
-    }
-
-
 @dataclass(frozen=True, slots=True)
 class KubeconfigFile:
     """The contents of a file, with absolute paths."""
@@ -44,14 +33,7 @@ class KubeconfigFile:
 
 def read_file(path: Path) -> KubeconfigFile:
     """Read the first YAML document, in any encoding that YAML allows. ValueError says what is wrong."""
-    data = read_limited(path, MAX_KUBECONFIG_BYTES)
-    try:
-        content = next(load_limited(data.decode(encoding_of(data)), _Loader), None) or {}
-    except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        raise ParseError(f"line {line} is not UTF-8: save the file as UTF-8") from error
-    except yaml.YAMLError as error:
-        raise ParseError(parse_failure(error)) from error
+    content = first_document(read_limited(path, MAX_KUBECONFIG_BYTES), MAX_KUBECONFIG_BYTES) or {}
     if not isinstance(content, dict):
         raise ParseError("it is not a mapping")
     current = _text("current-context", content.get("current-context"))

@@ -11,6 +11,8 @@ from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+from platformdirs.unix import Unix
+
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
 from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
@@ -23,9 +25,8 @@ _UID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
 def default_root() -> Path:
-    """$XDG_STATE_HOME/upgrade-cp, else ~/.local/state/upgrade-cp (XDG Base Directory Specification)."""
-    home = os.environ.get("XDG_STATE_HOME", "")
-    return (Path(home) if home.startswith("/") else Path.home() / ".local" / "state") / "upgrade-cp"
+    """$XDG_STATE_HOME/upgrade-cp or ~/.local/state/upgrade-cp, also on macOS."""
+    return Unix("upgrade-cp").user_state_path
 
 
 def private_directory(root: Path) -> Path:

@@ -1,14 +1,12 @@
 """Connects to the API server with the TLS and proxy settings of Go's clients.
 
-Only this module imports the official client, `kubernetes`.
+Importing the official client, `kubernetes`, is slow, so commands import this module only when they connect.
 """
 
 import os
 import re
 import ssl
-import sys
 from base64 import b64decode
-from importlib.util import find_spec, module_from_spec
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from pathlib import Path
 from tempfile import NamedTemporaryFile
@@ -16,20 +14,12 @@ from typing import Any
 from urllib.parse import unquote, urlsplit
 
 import urllib3
+from kubernetes.client import ApiClient, Configuration
+from kubernetes.client.exceptions import ApiException
 
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.text import encoding_of
 from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
-
-# The package's __init__.py imports web sockets, OAuth and informers. That would double the time that a command needs to
-# report a refused connection, so the package is registered without running that file.
-_package = find_spec("kubernetes")
-if _package is not None:
-    sys.modules.setdefault("kubernetes", module_from_spec(_package))
-
-from kubernetes.client import ApiClient, Configuration  # noqa: E402 - after the package was registered
-from kubernetes.client.exceptions import ApiException  # noqa: E402 - after the package was registered
 
 # what `call_api` raises when there is no response
 NO_ANSWER = (urllib3.exceptions.HTTPError, ApiException, OSError)
@@ -86,9 +76,9 @@ def ca_certificates(kubeconfig: Kubeconfig) -> list[str]:
     if not encoded and not path:
         return []
     data = b64decode(encoded) if encoded else read_limited(Path(str(path)))
-    certificates = _CERTIFICATE.findall(data.decode(encoding_of(data), errors="replace"))
+    certificates = _CERTIFICATE.findall(data.decode(errors="replace"))
     if not certificates:  # an empty list would mean the system's CAs
-        raise ParseError("certificate-authority contains no certificate")
+        raise ParseError("certificate-authority contains no certificate; it must be a PEM file, saved as UTF-8")
     return certificates
 
 

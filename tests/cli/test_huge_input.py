@@ -9,9 +9,8 @@ import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
-from kubectl_upgrade.documents.limits import TooLargeError, load_limited, read_limited
+from kubectl_upgrade.documents.limits import TooLargeError, read_limited
 from tests.cli.program import PROGRAM
 from tests.world.api_server import closed_url, kubeconfig
 
@@ -106,12 +105,3 @@ def test_the_limit_is_exact_and_nothing_beyond_it_is_read():
     with pytest.raises(TooLargeError):
         read_limited(stream, 3)
     assert stream.read() == b"ef"
-
-
-def test_deep_nesting_and_aliases_that_multiply_are_refused_before_they_are_built():
-    merges = "a0: &a0 {k: v}\n" + "".join(f"a{n + 1}: &a{n + 1} {{<<: [*a{n}, *a{n}]}}\n" for n in range(50))
-    for text in ("[" * 100 + "]" * 100, merges):
-        with pytest.raises(yaml.YAMLError, match="more than"):
-            next(load_limited(text, yaml.CSafeLoader))
-    documents = load_limited("a: &x {k: v}\nb: {<<: *x}\n---\n[", yaml.CSafeLoader)
-    assert next(documents) == {"a": {"k": "v"}, "b": {"k": "v"}}

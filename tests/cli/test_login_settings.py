@@ -15,7 +15,7 @@ from kubectl_upgrade.world.login.destination import destination_of
 from tests.support.prompts import answer_on_a_terminal
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize("end", ["", "\n", "\r\n\r\n"])
 def test_a_password_file_is_read_as_editors_save_it(tmp_path, encoding, end):
     (tmp_path / "file").write_bytes(f" säcret {end}".encode(encoding))
@@ -23,7 +23,14 @@ def test_a_password_file_is_read_as_editors_save_it(tmp_path, encoding, end):
 
 
 @pytest.mark.parametrize(
-    ("data", "cause"), [(None, "No such"), (b"\n", "empty"), (b"hunter\nhunter", "2 lines"), (b"hunter\xe4", "UTF-8")]
+    ("data", "cause"),
+    [
+        (None, "No such"),
+        (b"\n", "empty"),
+        (b"hunter\nhunter", "2 lines"),
+        (b"hunter\xe4", "UTF-8"),
+        ("hunter".encode("utf-16"), "UTF-8"),
+    ],
 )
 def test_an_unusable_file_is_refused_without_quoting_it(tmp_path, data, cause):
     if data:

@@ -60,7 +60,7 @@ def test_the_users_own_argument_stays():
         ("apiServer: {extraArgs: {v: '2'}}", "apiServer.extraArgs is not a list of names and values"),
         ("apiServer: yes", "apiServer is not a mapping"),
         ("- a", "ClusterConfiguration is not a mapping"),
-        ("a: [", "while parsing a flow node"),
+        ("a: [", "line 2, column 1: did not find"),
     ],
 )
 def test_a_configuration_that_cannot_be_changed_says_why(text, reason):

@@ -41,7 +41,7 @@ def test_only_one_direction_shrinks_the_node(larger: str, smaller: str) -> None:
         ("", "topologyManagerPolicy: single-numa-node"),
         ("evictionHard: {memory.available: 5%}", "evictionHard: {memory.available: 1Gi}"),
         ("kubeReserved: {cpu: 1, memory: 1Gi}", "kubeReserved: {cpu: 2, memory: 1Mi}"),
-        ("kubeReserved: {memory: '1e9'}", "kubeReserved: {memory: 1Gi}"),
+        ("kubeReserved: {memory: 1GB}", "kubeReserved: {memory: 1Gi}"),
         ("maxPods: 50", "maxPods: many"),
         ("", "systemReserved: nothing"),
     ],

@@ -146,7 +146,9 @@ def test_secrets_in_the_files_reach_neither_facts_nor_errors(node):
     node.write(OWN, "staticPodURL: https://a:hunter2@b\nstaticPodURLHeader: {Authorization: [hunter2]}\n")
     assert node.fact("kubelet-config").values == {}
     node.write(OWN, "staticPodURLHeader: {Authorization: [hunter2}\n")
-    assert node.fact("kubelet-config") == Unknown(f"{OWN} is not valid YAML or JSON")
+    reason = node.fact("kubelet-config").reason
+    assert reason.startswith(f"{OWN} is not valid YAML or JSON: line 1")
+    assert "hunter2" not in reason
 
 
 def test_a_change_of_the_config_map_does_not_reach_another_file(node):

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.hosts.files import first_document
+from kubectl_upgrade.facts.hosts.files import parsed_document
 from tests.support.node.spellings import run_script, seeded, spelled
 
 RESERVED = {"cpu": "500m", "memory": "1Gi"}
@@ -80,7 +80,7 @@ def test_every_spelling_of_a_kubelets_configuration_gives_the_same_patch(tmp_pat
     assert json.loads(found[0]) == KUBELET
     for text, line in zip(texts, found, strict=True):
         assert line == found[0], text
-        assert first_document(text, "config.yaml") == KUBELET, text
+        assert parsed_document(text, "config.yaml") == KUBELET, text
     names = " ".join(KUBELET)
     for patch in _read_by_node(texts[:10], tmp_path, f"printf '%s\\n' {names} absent | kubelet_fields $file"):
         assert yaml.safe_load(patch) == {**KUBELET, "absent": None}

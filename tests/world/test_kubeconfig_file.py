@@ -71,7 +71,7 @@ def test_wrapped_base64_is_accepted(api, tmp_path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("encoding", ["utf-8", "latin-1", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "latin-1"])
 def test_a_certificate_authority_with_a_comment_is_accepted(api, tmp_path, encoding) -> None:
     (tmp_path / "ca").write_bytes(f"# für Köln\n{certificate().read_text()}".encode(encoding))
     answers(api, saved(tmp_path, api.url, "certificate-authority: ca"))
@@ -105,6 +105,15 @@ def test_an_empty_authority_does_not_trust_everybody(api, tmp_path) -> None:
         ask(lambda cluster: cluster.get("/version"))
 
 
+@pytest.mark.parametrize("name", ["ca", "token"])
+def test_a_referenced_file_in_utf_16_is_refused_with_its_cause(api, tmp_path, name) -> None:
+    for file, text in {"ca": certificate().read_text(), "token": "canary"}.items():
+        (tmp_path / file).write_text(text, encoding="utf-16" if file == name else "utf-8")
+    options = saved(tmp_path, api.url, "certificate-authority: ca", "tokenFile: token")
+    with asking(options) as ask, pytest.raises(AccessError, match="as UTF-8"):
+        ask(lambda cluster: cluster.get("/version"))
+
+
 def test_an_unknown_context_is_reported_with_the_known_ones(tmp_path) -> None:
     options = saved(tmp_path)
     with pytest.raises(AccessError, match="specified context: nope") as caught:
@@ -124,7 +133,7 @@ def test_the_token_is_used_when_the_token_file_is_empty(api, tmp_path, content) 
 
 
 def test_the_last_token_is_kept_when_its_file_is_emptied(api, tmp_path) -> None:
-    (tmp_path / "token").write_text("canary\r\n", encoding="utf-16")
+    (tmp_path / "token").write_text("canary\r\n", encoding="utf-8-sig")
     api.answers = [(200, {})]
     with asking(saved(tmp_path, api.url, f"certificate-authority: {certificate()}", "tokenFile: token")) as ask:
         for _ in range(2):

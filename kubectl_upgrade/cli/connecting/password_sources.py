@@ -39,11 +39,9 @@ def sudo_password(file: Path | None) -> SudoPassword:
 
 def _read(file: Path) -> bytes:
     from kubectl_upgrade.documents.limits import read_limited
-    from kubectl_upgrade.model.text import encoding_of
 
     try:
-        data = read_limited(file)
-        return data.decode(encoding_of(data)).encode()
+        return read_limited(file).decode("utf-8-sig").encode()
     except OSError as error:
         fix = "check the path in --sudo-password-file; `kubectl upgrade-cp config` shows where else it may be set"
         raise UsageError(f"reading the sudo password file {file}: {error.strerror}", fix) from error

@@ -13,6 +13,7 @@ from kubectl_upgrade.facts.pods import UNFINISHED, is_test_pod, must_move
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError, StepError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE, TEST_POD_NAMESPACES
 from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.units import amount
 from kubectl_upgrade.world import Clock, Cluster, Json
 
 # for the test pod, and two more for pods that are being scheduled
@@ -20,8 +21,6 @@ _FREE_SLOTS = 3
 _POLL_SECONDS = 0.5
 # a pod that fits is scheduled within a second, unless the scheduler's queue is long
 BASELINE_SCHEDULING_SECONDS = 20
-# a resource quantity of zero, such as 0, 0.0 or 0Mi
-_ZERO = re.compile(r"0*\.?0*[A-Za-z]*")
 
 
 class NoPodError(Exception):
@@ -203,7 +202,7 @@ def _require_no_resource_requests(admitted: Json) -> None:
     requests = [(part.get("resources") or {}).get("requests") or {} for part in parts]
     requests.append(spec.get("overhead") or {})
     quantities = (quantity for request in requests for quantity in request.values())
-    if not all(_ZERO.fullmatch(quantity) for quantity in quantities):
+    if any(map(amount, quantities)):
         raise NoPodError("admission adds resource requests to the pod, so it could preempt other pods")
 
 

@@ -6,57 +6,30 @@ They may hold secrets. Parsers keep only names and harmless values, and no error
 import re
 from base64 import b64decode
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
-from math import inf
 from typing import Any
 
-import yaml
-
+from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError
+from kubectl_upgrade.model.parse_errors import ParseError
 
 # what follows the target in the name of a patch (parseFilename in cmd/kubeadm/app/util/patches/patches.go)
 _PATCH_NAME = r"[^.+]*(?:\+(?P<type>json|merge|strategic))?.*\.(?:json|yaml)"
-# how many characters the aliases of a document may stand for; a few lines of them can exceed any memory
-_MAX_ALIASED = 2**20
 
 
-def first_document(content: str | bytes, what: str) -> Any:
-    """Read YAML or JSON as Kubernetes does, which ignores all documents but the first."""
+def parsed_document(content: str | bytes, what: str) -> Any:
+    """The first document of YAML or JSON. Raises UnreadableError, which names the file as `what`."""
+    with _parsing(what):
+        return first_document(content)
+
+
+@contextmanager
+def _parsing(what: str) -> Iterator[None]:
     try:
-        too_large = _aliased(content) > _MAX_ALIASED
-        document = None if too_large else next(yaml.load_all(content, yaml.CSafeLoader), None)
-    except (yaml.YAMLError, ValueError) as error:
-        # the parser's message might quote a secret
-        raise UnreadableError(f"{what} is not valid YAML or JSON") from error
-    if too_large:
-        raise UnreadableError(f"{what} has YAML aliases that are recursive, or that expand to more than 1 MiB")
-    return document
-
-
-def _aliased(content: str | bytes) -> float:
-    """How many characters the aliases of the first document stand for."""
-    if b"*" not in (content.encode() if isinstance(content, str) else content):
-        return 0
-    size = aliased = 0.0
-    anchored: dict[str | None, float] = {}
-    unclosed: list[tuple[str | None, float]] = []
-    for event in yaml.parse(content, yaml.CSafeLoader):
-        if isinstance(event, yaml.DocumentEndEvent) or aliased > _MAX_ALIASED:
-            break
-        if isinstance(event, yaml.AliasEvent):
-            size += anchored.get(event.anchor, 0)
-            aliased += anchored.get(event.anchor, 0)
-        elif isinstance(event, yaml.ScalarEvent):
-            anchored[event.anchor] = len(event.value) + 1
-            size += len(event.value) + 1
-        elif isinstance(event, yaml.CollectionStartEvent):
-            anchored[event.anchor] = inf
-            unclosed.append((event.anchor, size))
-            size += 1
-        elif isinstance(event, yaml.CollectionEndEvent):
-            anchor, before = unclosed.pop()
-            anchored[anchor] = size - before
-    return aliased
+        yield
+    except ParseError as error:
+        raise UnreadableError(f"{what} is not valid YAML or JSON: {error}") from error
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,14 +41,12 @@ class NodeFile:
 
     def documents(self) -> list[Any]:
         """All its documents, as kubeadm reads a patch."""
-        try:
-            return [document for document in yaml.load_all(self.content, yaml.CSafeLoader) if document is not None]
-        except (yaml.YAMLError, ValueError) as error:
-            raise UnreadableError(f"{self.path} is not valid YAML or JSON") from error
+        with _parsing(self.path):
+            return [document for document in all_documents(self.content) if document is not None]
 
     def mapping(self) -> dict[str, Any]:
         """Its first document, which must be an object; empty for an empty file."""
-        document = first_document(self.content, self.path)
+        document = parsed_document(self.content, self.path)
         return self.object({} if document is None else document)
 
     def object(self, value: object) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from base64 import b64decode
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 
-from kubectl_upgrade.facts.hosts.files import first_document, kubelet_patches
+from kubectl_upgrade.facts.hosts.files import kubelet_patches, parsed_document
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
 from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
@@ -67,7 +67,7 @@ def _unread(written: Mapping[str, str], read: Mapping[str, str], encoded: str) -
 
 
 def _configuration(encoded: str) -> dict[str, str]:
-    return fields(first_document(b64decode(encoded, validate=True), "the kubelet's configuration") or {})
+    return fields(parsed_document(b64decode(encoded, validate=True), "the kubelet's configuration") or {})
 
 
 def _date(seconds: float) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import Any
 
-from kubectl_upgrade.facts.hosts.files import first_document
+from kubectl_upgrade.facts.hosts.files import parsed_document
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.configuration import Difference, Rendered
 from kubectl_upgrade.model.kept_settings import manifest_setting
@@ -151,7 +151,7 @@ def manifest_parts(text: str, component: str) -> Parts:
     """The parts of a manifest in YAML or JSON, so that order and format do not matter in a comparison. Empty ones are
     left out. Raises ValueError or TypeError for others.
     """
-    pod = first_document(text, f"the manifest of {component}")
+    pod = parsed_document(text, f"the manifest of {component}")
     if not isinstance(pod, dict) or not isinstance(pod.get("spec"), dict):
         raise TypeError(f"the manifest of {component} is not a Pod")
     # a status has no meaning there, and kubeadm writes an empty one

@@ -1,6 +1,5 @@
 """Parses MachineDeployments, MachinePools, Clusters and Machines, and builds the patch that sets a version."""
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -17,6 +16,7 @@ from kubectl_upgrade.model.machines import (
     Rollout,
 )
 from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
+from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json
 
@@ -35,8 +35,6 @@ SKIP_CHECKS = "machineset.cluster.x-k8s.io/skip-preflight-checks"
 SKIP_DRAIN = "machine.cluster.x-k8s.io/exclude-node-draining"
 # the fields of a template that determine what a new Machine runs
 _REPLACING_FIELDS = ("version", "versions", "infrastructureRef", "bootstrap", "providerSpec")
-_DURATION = r"([0-9]{1,7}(?:\.[0-9]+)?)(ms|h|m|s)"
-_UNITS = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
 
 
 def deployment_object(api: MachineApi, raw: Json) -> DeploymentObject:
@@ -239,10 +237,12 @@ def drain_limit(machine: Json) -> DrainLimit | None:
 
 
 def go_seconds(text: str) -> float | None:
-    """Parse a Go duration such as `1h30m`; None for anything else."""
-    if not re.fullmatch(f"0|(?:{_DURATION})+", text):
+    """The length of a timeout such as `1h30m`; None if it is negative or invalid, like an unexpanded `$(TIMEOUT)`."""
+    try:
+        seconds = duration_seconds(text)
+    except ValueError:
         return None
-    return sum(float(number) * _UNITS[unit] for number, unit in re.findall(_DURATION, text))
+    return seconds if seconds >= 0 else None
 
 
 def annotations_of(raw: Json) -> Mapping[str, str]:
