@@ -85,7 +85,7 @@ backup 89abcdef-v1.36.0 1 1 yes x y'
 
 
 def test_the_age_of_a_cluster_does_not_lengthen_its_facts(node: Machine) -> None:
-    """Once, 32 backups were too many for a rollback: each brought its ConfigMaps."""
+    """The output of a fact is limited, so it must not contain the ConfigMaps of every backup."""
     node.must(f"""cd {BACKUPS} && touch -d 2020-01-01 {NAME}
         for number in $(seq 1000 1105); do cp -r {NAME} 0000$number-v1.36.0; done""")
     found = node.fact("backups")

@@ -260,7 +260,7 @@ def test_a_request_is_repeated_when_the_server_has_become_ready(api: Api, option
     "ready", [(403, {"reason": "Forbidden", "message": "readyz"}), (500, b"[-]poststarthook"), "drop"]
 )
 def test_a_starting_api_server_refuses_everybody(api: Api, options: KubernetesOptions, ready: object) -> None:
-    """Seen in the lab: for a moment a starting API server refuses even the administrator."""
+    """For a moment, a starting API server refuses even the administrator."""
     api.answers = [(403, {"reason": "Forbidden", "message": "leases is forbidden"}), ready]
     with asking(options) as ask, pytest.raises(ApiError) as caught:
         ask(lambda cluster: cluster.get(NODE))
