@@ -2,6 +2,9 @@
 
 Each pod is Ready for some periods, and a workload is down between those of all its pods. A terminating pod serves
 nobody, whatever its Ready condition says. Times are in seconds since 1970, by our clock.
+
+The timestamps have limits. A pod that has failed its readiness probe and recovered between two lists shows no outage.
+If nobody saw a StatefulSet's pod terminate, its outage is counted from the creation of its replacement.
 """
 
 from collections import defaultdict
