@@ -1,4 +1,4 @@
-"""Difficult sequences of upgrades, aborts and rollbacks. `make lives` searches for others, and prints them like this."""
+"""Difficult sequences of upgrades, aborts and rollbacks. `make lives` finds others, and prints them like this."""
 
 import pytest
 
