@@ -66,7 +66,7 @@ def assert_no_ipv4(lab):
 def no_failed_request_from_the_worker(lab, name):
     with (
         probing_in_cluster(lab, timeout=REQUEST_TIMEOUT) as through_service,
-        probing_in_cluster(lab, timeout=REQUEST_TIMEOUT, direct=True) as direct,
+        probing_in_cluster(lab, timeout=REQUEST_TIMEOUT, direct=lab.spec.reachable_endpoint) as direct,
     ):
         yield
     probes = {"service": through_service, "direct": direct}

@@ -129,15 +129,15 @@ class InClusterProbe:
 
 @contextmanager
 def probing_in_cluster(
-    lab: Lab, worker: str = "w1", every: float = 0.25, *, timeout: float = TIMEOUT, direct: bool = False
+    lab: Lab, worker: str = "w1", every: float = 0.25, *, timeout: float = TIMEOUT, direct: str = ""
 ) -> Iterator[InClusterProbe]:
     """Start a request every `every` seconds within this context. The four kinds of request take turns.
 
-    With `direct`, requests go to the cluster's endpoint, as those of a kubelet do, instead of to the Service.
+    With `direct`, requests go to that host and port, as those of a kubelet do, instead of to the Service.
     """
     address = lab.api.get("/api/v1/namespaces/default/services/kubernetes")["spec"]["clusterIP"]
-    server = lab.spec.reachable_endpoint if direct else host_and_port(address, 443)
-    names = object_names(f"{worker}-direct" if direct else worker, every)
+    server = direct or host_and_port(address, 443)
+    names = object_names(f"{worker}-{direct.encode().hex()}" if direct else worker, every)
     with (
         TemporaryDirectory() as directory,
         nullcontext() if direct else _rejecting_untranslated(lab, worker, address),

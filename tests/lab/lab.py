@@ -265,7 +265,7 @@ class Lab:
         for node in self.spec.with_own_disk:
             slow_disk.create(self.place, node, self.spec.disk_gib)
         self._attach_own_disks()
-        network.make_bridge(ipv6=self.spec.ipv6)
+        network.make_bridge(ipv6=self.spec.ipv6 or self.spec.dual_stack)
         services.start_all(self.place, self.spec)
 
     def _attach_own_disks(self) -> None:

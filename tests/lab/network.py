@@ -40,11 +40,13 @@ def plug(spec: Spec, node: Node) -> None:
     run(["ip", "netns", "add", name])
     cable = f"link add {outer} type veth peer name eth0 address {node.hardware_address} netns {name}"
     _ip(f"{cable}\nlink set {outer} master {BRIDGE} up")
-    address = f"{node.address}/64 nodad" if node.ipv6 else f"{node.address}/24"
-    lines = ["link set lo up", f"addr add {address} dev eth0", "link set eth0 up"]
-    lines.append(f"route add default via {node.gateway}")
+    lines = ["link set lo up", "link set eth0 up"]
+    for own in spec.in_each_family(node):
+        address = f"{own.address}/64 nodad" if own.ipv6 else f"{own.address}/24"
+        lines += [f"addr add {address} dev eth0", f"route add default via {own.gateway}"]
     if not spec.has_own_cni:
-        lines += [f"route add {other.pods} via {other.address}" for other in spec.nodes if other != node]
+        others = (one for other in spec.nodes if other != node for one in spec.in_each_family(other))
+        lines += [f"route add {other.pods} via {other.address}" for other in others]
     _ip("\n".join(lines), "-n", name)
 
 

@@ -83,7 +83,7 @@ def _texts(spec: Spec, node: Node, pause: str) -> dict[str, str]:
     for name in ("registry.k8s.io", *REGISTRIES):
         texts[f"etc/containerd/certs.d/{name}/hosts.toml"] = registry.MIRROR.format(registry.ADDRESS)
     if not spec.has_own_cni:
-        texts["etc/cni/net.d/10-lab.conflist"] = json.dumps(_pod_network(node), indent=1)
+        texts["etc/cni/net.d/10-lab.conflist"] = json.dumps(_pod_network(spec.in_each_family(node)), indent=1)
     if spec.like_ubuntu:
         return texts | like_ubuntu.files(spec.socket, pause, container=not node.virtual)
     return texts | {
@@ -93,11 +93,11 @@ def _texts(spec: Spec, node: Node, pause: str) -> dict[str, str]:
     }
 
 
-def _pod_network(node: Node) -> dict[str, object]:
+def _pod_network(families: tuple[Node, ...]) -> dict[str, object]:
     addresses = {
         "type": "host-local",
-        "ranges": [[{"subnet": node.pods}]],
-        "routes": [{"dst": "::/0" if node.ipv6 else "0.0.0.0/0"}],
+        "ranges": [[{"subnet": node.pods}] for node in families],
+        "routes": [{"dst": "::/0" if node.ipv6 else "0.0.0.0/0"} for node in families],
         "dataDir": "/run/cni/networks",  # a reboot frees all addresses
     }
     bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True, "ipMasq": False, "ipam": addresses}

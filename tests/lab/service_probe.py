@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import NamedTuple
+from urllib.parse import urlsplit
 
 EVERY = 0.25
 TIMEOUT = 5
@@ -87,9 +88,9 @@ def _request(address: str, start: float) -> Request:
 
 
 def _get(address: str) -> str:
-    host, _, port = address.partition(":")
+    url = urlsplit(f"//{address}")
     try:
-        with socket.create_connection((host, int(port or 80)), TIMEOUT) as connection:
+        with socket.create_connection((url.hostname, url.port or 80), TIMEOUT) as connection:
             connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
             status = connection.makefile("rb").readline()
     except OSError as error:

@@ -58,6 +58,18 @@ def deploy_neighbor(lab: Lab, node: str, stop_seconds: int) -> None:
     until(f"{NEIGHBOR} on {node}", LIMIT, missing, every=1)
 
 
+def deploy_dual_stack(lab: Lab, name: str) -> list[str]:
+    """Start a DaemonSet on all nodes, behind a dual-stack Service, and return that Service's addresses."""
+    labels = {"app": name}
+    pod = {"containers": [_server(push_busybox(lab.cache), name, 0, 0)], "tolerations": [{"operator": "Exists"}]}
+    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}}
+    lab.api.must("POST", f"{APPS}/daemonsets", {"metadata": {"name": name}, "spec": spec})
+    service = {"selector": labels, "ports": [{"port": 80}], "ipFamilyPolicy": "RequireDualStack"}
+    lab.api.must("POST", f"{CORE}/services", {"metadata": {"name": name}, "spec": service})
+    until(name, LIMIT, lambda: _unready(lab, name, len(lab.spec.nodes)), every=1)
+    return lab.api.get(f"{CORE}/services/{name}")["spec"]["clusterIPs"]
+
+
 def wait(lab: Lab) -> None:
     """Wait until all replicas are Ready, and each Service is answered by its own application.
 

@@ -1,7 +1,7 @@
 """The description of a cluster: its nodes, addresses and versions."""
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from enum import Enum
 from typing import Any
 
@@ -26,7 +26,7 @@ MOST_VIRTUAL_MACHINES = 30
 # layouts with nodes like Ubuntu's → the fewest workers that they need
 UBUNTU_LAYOUTS = {"typical": 2, "cilium": 3, "stock": 0, "bare": 0}
 # layouts that exist with one package family only
-LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt", "rhel": "dnf", "ipv6": "apt"}
+LAYOUT_PACKAGES = {"kubespray": "binary", "kubeone": "apt", "rhel": "dnf", "ipv6": "apt", "dual-stack": "apt"}
 
 
 def host_and_port(address: str, port: int) -> str:
@@ -49,7 +49,7 @@ class Node:
     virtual: bool = False
     """a virtual machine instead of a container"""
     ipv6: bool = False
-    """it has only IPv6 addresses"""
+    """its address, gateway and pod network are IPv6"""
 
     @property
     def address(self) -> str:
@@ -141,7 +141,8 @@ class Spec:
     def _check_layout(self) -> None:
         if self.layout == "stock" and len(self.nodes) > 1:
             raise ValueError("the layout stock has one control plane and no workers")
-        if self.layout in {"rhel", "ipv6"} and (self.control_planes > 1 or self.load_balancer or self.virtual_ip):
+        is_balanced = self.control_planes > 1 or self.load_balancer or self.virtual_ip
+        if self.layout in {"rhel", "ipv6", "dual-stack"} and is_balanced:
             raise ValueError(f"the layout {self.layout} has one control plane and no load balancer")
         fewest = UBUNTU_LAYOUTS.get(self.layout)
         if fewest is not None and not (self.like_ubuntu and self.workers >= fewest):
@@ -194,6 +195,14 @@ class Spec:
     @property
     def ipv6(self) -> bool:
         return self.layout == "ipv6"
+
+    @property
+    def dual_stack(self) -> bool:
+        return self.layout == "dual-stack"
+
+    def in_each_family(self, node: Node) -> tuple[Node, ...]:
+        """The node once for each IP family in which it has addresses, the primary family first."""
+        return (node, replace(node, ipv6=True)) if self.dual_stack else (node,)
 
     @property
     def has_own_cni(self) -> bool:

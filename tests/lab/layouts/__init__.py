@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from tests.lab.layouts.bare import Bare
 from tests.lab.layouts.base import Layout
 from tests.lab.layouts.cilium import Cilium
+from tests.lab.layouts.dual_stack import DualStack
 from tests.lab.layouts.ipv6 import Ipv6
 from tests.lab.layouts.kubeone import KubeOne
 from tests.lab.layouts.kubespray import Kubespray
@@ -24,4 +25,5 @@ LAYOUTS: Mapping[str, type[Layout]] = {
     "bare": Bare,
     "rhel": Rhel,
     "ipv6": Ipv6,
+    "dual-stack": DualStack,
 }

@@ -3,7 +3,7 @@
 The API server, the controller manager and the kubelets listen on `::`, and the scheduler on `::1`. The lab's registry
 and package repository listen on IPv4, so haproxy offers them at the bridge's IPv6 address.
 
-It has neither dual stack nor NAT64.
+It has no NAT64.
 """
 
 from tests.lab import cgroups, registry, services
