@@ -2,10 +2,8 @@
 
 import operator
 import re
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Sequence
 from itertools import takewhile
-from typing import Literal
 
 _LONG_VALUE, _CONTEXT = 100, 40
 
@@ -79,8 +77,3 @@ def visible(text: str) -> str:
 def escape_for_terminal(text: str) -> str:
     """Make any text safe for a terminal: control and invisible characters are escaped. Line breaks stay."""
     return _UNSAFE_CHARACTER.sub(lambda match: f"\\u{ord(match[0]):04x}", text.replace("\t", " "))
-
-
-def encoding_of(data: bytes) -> Literal["utf-16", "utf-8-sig"]:
-    """UTF-16 when a byte order mark says so, else UTF-8. Notepad and PowerShell's `>` write both."""
-    return "utf-16" if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "utf-8-sig"

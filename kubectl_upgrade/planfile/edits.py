@@ -8,7 +8,8 @@ from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.model.text import encoding_of, some_of
+from kubectl_upgrade.documents.yaml import yaml_text
+from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.older_formats.checksums import current_checksums, recorded_checksums
 from kubectl_upgrade.planfile.checksums import checksum, entries_of
 from kubectl_upgrade.planfile.plan import Plan, Stage
@@ -49,7 +50,7 @@ class Edits(NamedTuple):
 
 def find_edits(plan: Plan, file: bytes) -> Edits | None:
     """`file`: the bytes that the plan was read from. None if its trailer is missing or unreadable."""
-    text, fields = file.decode(encoding_of(file)), encode(plan)
+    text, fields = yaml_text(file), encode(plan)
     if original := read_original(plan, text):
         facts = facts_of(fields)
         was = {**original.checksums, **_copied_parts(original.plan)}
