@@ -13,7 +13,7 @@ _HEAD = """\
 # Commands
 
 `make docs` generates this page from the code. `kubectl upgrade-cp COMMAND --help` prints the same for one command, and
-[`options`](#options) has the flags that most commands share. See also the [exit codes](exit-codes.md).
+[`options`](#options) has the flags that most commands share. See also the [exit codes](output.md#exit-codes).
 
 `-o` names a *file* for the commands that write a plan, `plan` and `rollback`. For all others, it names a *format*.
 

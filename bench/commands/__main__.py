@@ -1,6 +1,9 @@
 """Measure every command that needs no cluster, for clusters of several sizes, and print a table in Markdown.
 
 `download` is left out, because it would measure the network, and `completion`, which only writes one small file.
+
+The plan has three control plane nodes and several pools of workers, and `fleet` has ten such plans. The state directory
+has four runs of it, each with a killed client and a failed step.
 """
 
 import argparse

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from tests.support import golden
 from tests.support.checks import TARGET, findings_of
 from tests.support.sample_facts import sample_facts, waivers
 
@@ -87,9 +88,7 @@ def test_a_budget_that_never_allows_an_eviction_blocks(rule: Pdb) -> None:
     (finding,) = findings_of(with_pods(sample_facts(), *pods, budgets=(rule,)), "disruption-budgets")
     assert finding.level is Level.BLOCKER
     assert finding.waivable
-    assert finding.message == (
-        f"PDB shop/web ({rule.rule}) never allows an eviction: the drain of w1, w2 waits for shop/a, shop/b, shop/c"
-    )
+    golden.check(finding.message, "shop/web", rule.rule, "w1, w2", "shop/a, shop/b, shop/c")
     assert "kubectl -n shop edit pdb web" in finding.fix
     assert ("add a replica" in finding.fix) == (rule.rule == "minAvailable: 3")
 
@@ -100,7 +99,7 @@ def test_a_budget_that_allows_no_eviction_now_warns() -> None:
         with_pods(sample_facts(), pod("a", "w1", budgets=("web",)), budgets=(now,)), DRAIN_CHECKS[0]
     )
     assert finding.level is Level.WARN
-    assert "allows no eviction now, it needs 2 healthy pods and has 2 of 3: the drain of w1" in finding.message
+    golden.check(finding.message, "2 of 3", "w1")
 
 
 def test_a_budget_that_its_controller_has_not_processed_warns() -> None:
@@ -109,7 +108,7 @@ def test_a_budget_that_its_controller_has_not_processed_warns() -> None:
         with_pods(sample_facts(), pod("a", "w1", budgets=("web",)), budgets=(unseen,)), DRAIN_CHECKS[0]
     )
     assert finding.level is Level.WARN
-    assert "has not observed its last change" in finding.message
+    golden.check(finding.message, "shop/web")
 
 
 def test_a_budget_that_failed_to_sync_blocks() -> None:
@@ -118,7 +117,7 @@ def test_a_budget_that_failed_to_sync_blocks() -> None:
         with_pods(sample_facts(), pod("a", "w1", budgets=("web",)), budgets=(failed,)), DRAIN_CHECKS[0]
     )
     assert finding.level is Level.BLOCKER
-    assert 'allows no eviction, SyncFailed: found no controller ref for pod "a": the drain of w1' in finding.message
+    golden.check(finding.message, failed.trouble, "w1")
     assert "describe pdb web" in finding.fix
 
 
@@ -126,7 +125,8 @@ def test_a_budget_that_cannot_be_read_warns() -> None:
     (finding,) = findings_of(
         with_pods(sample_facts(), budgets=(budget("", trouble="it cannot be read: 1"),)), DRAIN_CHECKS[0]
     )
-    assert (finding.level, finding.message) == (Level.WARN, "PDB shop/web: it cannot be read: 1")
+    assert finding.level is Level.WARN
+    golden.check(finding.message, "shop/web")
 
 
 def test_two_budgets_over_one_pod_block_although_both_allow_it() -> None:
@@ -135,8 +135,7 @@ def test_two_budgets_over_one_pod_block_although_both_allow_it() -> None:
         with_pods(sample_facts(), pod("a", "w1", budgets=("all", "web")), budgets=both), DRAIN_CHECKS[0]
     )
     assert finding.level is Level.BLOCKER
-    assert finding.message.startswith("PDBs all and web in shop select the same pods")
-    assert finding.message.endswith("the drain of w1 waits for shop/a")
+    golden.check(finding.message, "all and web", "w1", "shop/a")
 
 
 @pytest.mark.parametrize(
@@ -182,16 +181,14 @@ def test_pods_without_a_controller_block_in_the_order_of_the_drains() -> None:
     ]
     (finding,) = findings_of(with_pods(sample_facts(), *pods), "unmanaged-pods")
     assert finding.level is Level.BLOCKER
-    assert finding.message == (
-        "no controller would recreate shop/c, shop/b, shop/a: the drain of cp1, w1, w2 stops there"
-    )
+    golden.check(finding.message, "shop/c, shop/b, shop/a", "cp1, w1, w2")
 
 
 def test_a_plan_that_deletes_unmanaged_pods_is_not_blocked_by_them() -> None:
     facts = with_pods(sample_facts(), pod("a", "w1", managed=False))
     (finding,) = findings_of(facts, "unmanaged-pods", keeps_unmanaged=False)
     assert finding.level is Level.WARN
-    assert "shop/a, and the plan deletes them" in finding.message
+    golden.check(finding.message, "shop/a")
 
 
 def test_a_waiver_lists_the_pods_that_it_covers() -> None:
@@ -223,8 +220,9 @@ AUTOSCALER = [
 
 def test_an_autoscaler_that_should_be_paused_is_reported():
     (finding,) = findings_of(with_pods(sample_facts(), *AUTOSCALER), "cluster-autoscaler")
-    assert finding.message.startswith("kube-system/cluster-autoscaler may delete a worker")
-    assert finding.fix.endswith("kubectl -n kube-system scale deployment cluster-autoscaler --replicas=0")
+    assert finding.level is Level.WARN
+    golden.check(finding.message, "kube-system/cluster-autoscaler")
+    golden.check(finding.fix, "kubectl -n kube-system scale deployment cluster-autoscaler --replicas=0")
 
 
 def test_there_is_no_finding_without_an_autoscaler_or_drained_workers():
@@ -240,6 +238,6 @@ def test_a_budget_with_a_controller_is_never_to_be_edited(instances: int, level:
     pods = [pod(f"db-{n}", "w1", owner="db", budgets=() if n else ("primary",)) for n in range(instances)]
     (found,) = findings_of(with_pods(sample_facts(), *pods, budgets=(primary,)), "disruption-budgets")
     assert found.level == level
-    assert "is managed by Cluster db" in found.message
+    golden.check(found.message, "Cluster db")
     assert "Cluster db" in found.fix
     assert "edit" not in found.fix

@@ -1,17 +1,18 @@
-"""docs/internals/testing.md describes every directory of tests."""
+"""docs/internals/testing.md describes every directory of tests that is not named after a package."""
 
 import re
 from pathlib import Path
 
-TESTS = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 
 
-def has_sources(directory):
+def directories_in(parent):
     """Git leaves a renamed directory behind if it contains bytecode."""
-    return any(path.is_file() and "__pycache__" not in path.parts for path in directory.rglob("*"))
+    files = (path for path in parent.glob("[a-z]*/**/*") if path.is_file() and "__pycache__" not in path.parts)
+    return {file.relative_to(parent).parts[0] for file in files}
 
 
-def test_the_map_has_one_row_for_each_directory():
-    rows = re.findall(r"^\| `(\w+)/` \|", (TESTS / "README.md").read_text(), re.MULTILINE)
-    directories = [path.name for path in TESTS.glob("[a-z]*") if path.is_dir() and has_sources(path)]
-    assert sorted(rows) == sorted(directories), "Update the tables in docs/internals/testing.md."
+def test_the_map_has_one_item_for_each_other_directory():
+    listed = re.findall(r"^- `(\w+)/`: ", (ROOT / "docs/internals/testing.md").read_text(), re.MULTILINE)
+    others = directories_in(ROOT / "tests") - directories_in(ROOT / "kubectl_upgrade")
+    assert listed == sorted(others), "Update the list in docs/internals/testing.md."

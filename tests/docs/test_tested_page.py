@@ -1,4 +1,4 @@
-"""The pages of what was tested agree with the scenarios, the suites and their results."""
+"""The page of what was tested agrees with the scenarios, the suites and their results."""
 
 import re
 from pathlib import Path
@@ -24,7 +24,7 @@ def test_the_generated_tables_are_current():
 
 
 def test_only_the_generated_tables_name_scenarios():
-    prose = page.GENERATED.sub("", page.SUMMARY.read_text() + page.PAGE.read_text())
+    prose = page.GENERATED.sub("", page.PAGE.read_text())
     assert re.findall(r"`(?:tests/e2e/)?(test_\w+\.py)`", prose) == []
 
 

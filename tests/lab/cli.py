@@ -186,7 +186,9 @@ def _parser() -> argparse.ArgumentParser:
     ssh.add_argument("words", nargs="*", metavar="-- command")
     snapshot = add("snapshot", _snapshot, "save the disks of all nodes")
     snapshot.add_argument("name")
-    snapshot.add_argument("--with", dest="extra", type=Path, action="append", default=[], help="save this folder too")
+    snapshot.add_argument(
+        "--with", dest="extra", type=Path, action="append", default=[], help="save this directory too"
+    )
     add("restore", _restore, "restore a snapshot").add_argument("name")
     held = add("hold", _hold, "run a command while nobody else can change the lab")
     held.add_argument("who", help="your name, which others see")
@@ -208,23 +210,25 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _add_sizes(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--control-planes", type=int, default=3)
-    parser.add_argument("--workers", type=int, default=2)
+    parser.add_argument("--control-planes", type=int, default=3, help="default: %(default)s")
+    parser.add_argument("--workers", type=int, default=2, help="default: %(default)s")
     virtual = "more workers, with a kernel of their own, cgroup v2 and real reboots; slow"
     parser.add_argument("--virtual-machines", type=int, default=0, help=virtual)
-    parser.add_argument("--version", type=Version.parse, default=DEFAULT_VERSION)
+    parser.add_argument("--version", type=Version.parse, default=DEFAULT_VERSION, help="default: %(default)s")
     also = "a version to upgrade to; default: a release of the next minor"
     parser.add_argument("--also", type=Version.parse, action="append", help=also)
-    parser.add_argument("--no-load-balancer", dest="load_balancer", action="store_false")
+    parser.add_argument("--no-load-balancer", dest="load_balancer", action="store_false", help="no haproxy")
     parser.add_argument("--virtual-ip", action="store_true", help="keepalived in place of the load balancer")
     parser.add_argument("--hardened", action="store_true", help="use the strict settings in tests/lab/hardened.py")
     source = "build versions of earlier minors from this minor's source, so that Kubernetes is compiled only once"
     parser.add_argument("--source", choices=minors.known(), default="", help=source)
     parser.add_argument("--packages", choices=FAMILIES, help="how nodes install Kubernetes; default: as in the layout")
     parser.add_argument("--debian", type=int, choices=rootfs.SUITES, default=12, help="the nodes' release of Debian")
-    ubuntu = "nodes have containerd 2, systemd-resolved and the systemd cgroup driver; implied by the layout typical"
+    ubuntu = "nodes have containerd 2, systemd-resolved and the systemd cgroup driver; some layouts imply this"
     parser.add_argument("--like-ubuntu", action="store_true", help=ubuntu)
-    layout = "the installer whose clusters this one resembles"
+    layout = (
+        "the kind of cluster to imitate, see tests/lab/layouts; rhel and ipv6 need one control plane and no haproxy"
+    )
     parser.add_argument("--layout", choices=LAYOUTS, default="kubeadm", help=layout)
     parser.add_argument("--small-node", action="append", help="a node that gets the following limits; default: cp1")
     parser.add_argument("--memory-mib", type=int, default=0, help="limit the memory of each small node")

@@ -7,6 +7,9 @@
 An AuthenticationConfiguration that exempts the health endpoints (KEP 4633) would keep the probes working. Here the
 probes are patched, because then every kubeadm has to apply the patches: the kubelet kills an API server without them.
 haproxy sends a certificate of the cluster's CA, so it can still check `/readyz`.
+
+Such a cluster does not recover from a snapshot. After all nodes have rebooted, kube-proxy needs a new token, which the
+webhook must admit, but the webhook's Service is unreachable without kube-proxy.
 """
 
 from collections.abc import Mapping

@@ -2,6 +2,10 @@
 
 lxcfs 5.0 is not accurate enough for that. It counts tmpfs as available, and it chooses the cgroup by the reader's PID
 namespace, so a trial would see only its own usage.
+
+MemAvailable is the unused memory plus the page cache, without tmpfs. Unlike on a real machine, pods and sysinfo(2) see
+the machine's memory, the kernel's reclaimable caches count as used, and the limits for dirty pages are the machine's.
+A cached file of the shared root file system counts only for the node that read it first.
 """
 
 from pathlib import Path

@@ -1,6 +1,8 @@
 """A second lab on this machine, with its own state directory, cgroup, network namespace and mount namespace.
 
 It shares the first lab's cache. Its namespaces last only as long as a command or a cluster runs in them.
+
+A command joins the namespaces of the running cluster, or gets new ones, so open further shells only after `up`.
 """
 
 import os

@@ -1,6 +1,9 @@
 """A node's own disk, as small and slow as a cloud volume: ext4 on a loop device, whose file a FUSE server throttles.
 
 The blkio controller of cgroup v1 cannot do that, because it does not throttle the writeback of the page cache.
+
+Unchanged files of the root file system, such as the shell, are not on this disk. A process that waits for a stalled
+disk cannot exit, so release the disk before you cut the node's power.
 """
 
 import json

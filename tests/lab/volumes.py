@@ -1,4 +1,8 @@
-"""Persistent volumes for pods in the namespace `default`: local ones, and those of the lab's own CSI driver."""
+"""Persistent volumes for pods in the namespace `default`: local ones, and those of the lab's own CSI driver.
+
+That driver stages a tmpfs, and has no controller, so nothing is provisioned or attached. Like node-driver-registrar,
+its registrar exits if the kubelet cannot register it, which happens if the kubelet starts while the API is unavailable.
+"""
 
 from collections.abc import Mapping
 from pathlib import Path

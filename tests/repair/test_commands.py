@@ -91,5 +91,5 @@ def test_wrong_flags(words):
 @pytest.mark.slow
 def test_every_step_and_check_is_described():
     assert all(STEPS[step].title in run("explain", step) for step in STEPS if step != "backup-etcd")
-    page = (ROOT / "docs/guides/recovery.md").read_text() + (ROOT / "docs/guides/recovery.md").read_text()
+    page = (ROOT / "docs/guides/recovery.md").read_text()
     assert [check for check in get_args(Check) if f"`{check}`" not in page] == []

@@ -40,7 +40,7 @@ async def _apply(operator, plan):
     return expected, history
 
 
-# These are from docs/reference/benchmarks.md and docs/reference/benchmarks.md
+# Durations that `make bench-upgrade` has measured
 @pytest.mark.parametrize(
     ("control_planes", "workers", "mib", "real"),
     [(1, 1, 0, 180), (1, 1, 0, 198), (1, 1, 500, 175), (1, 1, 500, 227), (3, 2, 0, 487), (3, 2, 0, 510)],

@@ -13,8 +13,7 @@ from tools.proof.results import Results, read_results
 from tools.proof.scenarios import RUN_ONCE, TRAITS, Scenario, read_scenarios
 
 PAGE = Path("docs/reference/tested.md")
-SUMMARY = Path("docs/reference/tested.md")
-PUBLISHED = (PAGE, SUMMARY, Path("README.md"))
+PUBLISHED = (PAGE, Path("README.md"))
 GENERATED = re.compile(r"<!-- generated: ([\w-]+) -->\n.*?<!-- end -->", re.DOTALL)
 
 

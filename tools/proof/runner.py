@@ -1,4 +1,8 @@
-"""Runs up to two items at a time, and records each result as soon as it has one."""
+"""Runs up to two items at a time, and records each result as soon as it has one.
+
+An item is left out if its last pass would not fit into the remaining time. One that is still running at the end is
+interrupted, which counts as a failure only if it was the first item, and so had all of the time.
+"""
 # ruff: noqa: T201, TID251 - reports its progress, and waits for real processes
 
 import math

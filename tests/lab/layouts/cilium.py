@@ -3,6 +3,8 @@
 - Nodes like Ubuntu's (like_ubuntu.py).
 - Cilium with VXLAN, beside kube-proxy. Its operator taints nodes whose agent is not ready.
 - CloudNativePG with its webhooks and PodDisruptionBudgets, and three instances on local volumes.
+
+It needs three workers. Cilium runs without Envoy and Hubble, and attaches nothing to cgroups.
 """
 
 from pathlib import Path

@@ -1,6 +1,8 @@
 """A single node that needs none of the lab's exceptions: a virtual machine with cgroup v2, AppArmor and containerd 2.
 
 Only timeouts and intervals differ from a plain `kubeadm init`, because the CPU is emulated.
+
+It needs `--control-planes 1 --workers 0`, and two cores.
 """
 
 import json

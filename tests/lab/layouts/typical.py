@@ -4,6 +4,9 @@
 - flannel with VXLAN as a DaemonSet, in place of the bridge plugin and static routes.
 - metrics-server, which registers an APIService, and a HorizontalPodAutoscaler that uses it.
 - Flux's kustomize-controller, which applies add_ons/workloads.yaml and reverts changes to it.
+
+Unlike Calico and Cilium, flannel does not look pods up in the API. Its CNI binary is from containernetworking/plugins
+v0.9.1. source-controller does not run, so the lab serves the archive and writes the GitRepository's status.
 """
 
 import yaml

@@ -1,4 +1,4 @@
-"""The images that kubeadm needs. Each follows the Dockerfile that it cites; ../README.md lists what differs."""
+"""The images that kubeadm needs. Each follows the Dockerfile that it cites; __init__.py lists what differs."""
 
 from collections.abc import Callable
 from pathlib import Path

@@ -3,6 +3,9 @@
 A seed combines a mess that the cluster has before the run with what others do meanwhile. For odd seeds, the run also
 causes harm. With --add-ons, every node is rebooted, and a harmless run must neither kill a runner's job nor take a
 Rollout down.
+
+The judge also decides whether a run must exit with 9, and fails one that loses local data which its plan and its report
+do not name. It does not require a stop for a slow crash loop, a drain that breaks a dependency, or failing Jobs.
 """
 
 import argparse

@@ -1,4 +1,11 @@
-"""Tests a seeded sample of mutants of the scripts for nodes, and fails if less than 90% are noticed. Needs root."""
+"""Tests a seeded sample of mutants of the scripts for nodes, and fails if less than 90% are noticed. Needs root.
+
+A mutant skips one command, ignores its failure, makes a test always true or false, drops a `!`, or changes an operator
+or an exit code. Messages, other constants, `case` patterns and code in strings, such as awk programs, are not mutated.
+
+It is `noticed` if a test fails with it, and passes without it both before and afterwards. `UNDECIDED` means that the
+sandbox failed or was silent for three minutes. A busy machine can cause that, so it counts as `UNNOTICED`.
+"""
 
 import argparse
 import hashlib
