@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, Request, deletion
 from kubectl_upgrade.world import Json
+from kubectl_upgrade.world.polling import Polls
 
 _ROUND_LABEL = "upgrade-cp/forecast-round"
 _POLL_SECONDS = 0.05
@@ -65,16 +66,17 @@ class Scheduler:
             for (name, pod), response in zip(pods.items(), created, strict=True)
             if not response.ok
         }
-        while True:
+        async for again in Polls(self.copy.clock, _POLL_SECONDS):
+            if again:
+                (listed,) = await self.copy.send([poll])
             listed_pods = listed.json()["items"]
             for pod in [*listed_pods, *await self._finish_preemptions(listed_pods)]:
                 name = pod["metadata"]["name"]
                 if name in pods and (placement := _placement(pod)):
                     decided[name] = placement
             if len(decided) == len(pods):
-                return [decided[name] for name in pods]
-            await self.copy.clock.sleep(_POLL_SECONDS)
-            (listed,) = await self.copy.send([poll])
+                break
+        return [decided[name] for name in pods]
 
     async def _finish_preemptions(self, pods: Sequence[Json]) -> list[Json]:
         """Remove the terminating pods that these pods wait for, as a kubelet would. Returns them."""

@@ -139,10 +139,10 @@ async def _in_journal[T](run: RepairRun, work: Callable[[RepairRun], Awaitable[T
 async def _continue(run: RepairRun, leads: Leads) -> dict[str, str]:
     run.note(f"continuing the repair {run.fence.run[:8]}")
     if not (ending := run.history.ending):
-        await run_limited(run.read, run.plan.control_planes)
+        await run_limited(run.load_record, run.plan.control_planes)
         # All control planes are fenced before the first step. One that is not has lost its records, so steps that it
         # has done would run again.
-        if not run.has_changed() or all(record.run == run.fence.run for record in run.records.values()):
+        if not run.changed_earlier() or all(record.run == run.fence.run for record in run.records.values()):
             return await _execute(run, leads, diagnosed=False)
     await run.end(ending or "aborted")
     if ending != "done":
@@ -154,18 +154,18 @@ async def _continue(run: RepairRun, leads: Leads) -> dict[str, str]:
 async def _execute(run: RepairRun, leads: Leads, *, diagnosed: bool) -> dict[str, str]:
     nodes = run.plan.control_planes
     try:
-        await run_limited(run.upload, nodes)
+        await run_limited(run.install_scripts, nodes)
         for node in nodes:  # in a fixed order, so that one of two clients gets them all
             await run.raise_fence(node)
         await run_limited(run.await_idle, nodes)
-        if not diagnosed and not run.has_changed():
+        if not diagnosed and not run.changed_earlier():
             await require_same_diagnosis(run.world, run.plan, leads)
         await _run_stages(run, leads)
         await _test_writes(run)
     except UpgradeError:
-        if not run.changed and not run.has_changed():
+        if not run.changed_now and not run.changed_earlier():
             with suppress(UpgradeError):
-                await run.end("")
+                await run.close()
         raise
     await run.end("done")
     return await _recorded_write_errors(run)
@@ -193,7 +193,9 @@ async def _test_writes(run: RepairRun) -> None:
 
     async def test(node: RepairNode) -> None:
         try:
-            await run.act(StepId(HOP, "result", node.name, LAST_STEP), action_of(LAST_STEP, Call(run.plan, node.name)))
+            await run.run_action(
+                StepId(HOP, "result", node.name, LAST_STEP), action_of(LAST_STEP, Call(run.plan, node.name))
+            )
         except StepError as error:
             errors[node.name] = error.message
 

@@ -27,12 +27,12 @@ class KubeletCertificates:
         """Run the step on a worker, unless its kubelet has a valid certificate again."""
         run, name = self.run, step_id.target
         node = run.plan.nodes[name]
-        await run.upload(node)
+        await run.install_scripts(node)
         await run.raise_fence(node)
         await run.await_idle(node)
         if (output := await run.earlier_output(step_id)) is not None:
             return output
-        if run.attempt(step_id) is None:
+        if run.earlier_attempt(step_id) is None:
             state = await observe(run.world, node.machine, frozenset({run.plan.cluster.ca_hash}))
             if isinstance(state, Unknown):
                 raise StepError(f"{step_id}: {state.reason}", fix="run apply again")
@@ -74,4 +74,4 @@ class KubeletCertificates:
         async def send(still_runs: StillRuns) -> None:
             replies.append(await run.send(step_id.target, message, still_runs))
 
-        return await run.act(step_id, action, send), replies[-1]
+        return await run.run_action(step_id, action, send), replies[-1]

@@ -12,6 +12,7 @@ from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.pending import track_wait
+from kubectl_upgrade.world.polling import Polls
 
 # Nodes, components and load balancers need some time to notice that the API is back.
 _SETTLE_SECONDS = 90
@@ -44,20 +45,19 @@ async def await_outcome(world: World, plan: RepairPlan, leads: Leads, failed_wri
     gone = {*plan.gone, *(machine.address for machine in plan.gone_machines)}
     remaining = tuple(machine for machine in leads.control_planes if gone.isdisjoint((machine.name, machine.address)))
     leads = replace(leads, control_planes=remaining)
-    end = world.clock.monotonic() + _SETTLE_SECONDS
-    while True:
-        survey = await discover(world, leads)
-        outcome = Outcome(
-            diagnose(survey, leads, Choices()), (*_second_cluster(plan, survey), *_own_faults(plan, survey))
-        )
-        blockers = outcome.next_plan.blockers
-        pending = [*outcome.failures]
-        if all(blocker.check in _MAY_SETTLE for blocker in blockers):
-            pending += (f"{blocker.node}: {blocker.check}" for blocker in blockers)
-        if not pending or failed_writes or world.clock.monotonic() >= end:
-            break
-        with track_wait(f"waiting for the cluster to settle ({pending[0]})", None, routine=True):
-            await world.clock.sleep(_POLL_SECONDS)
+    with track_wait("", None, routine=True) as shown:
+        async for _ in Polls(world.clock, _POLL_SECONDS, _SETTLE_SECONDS):
+            survey = await discover(world, leads)
+            outcome = Outcome(
+                diagnose(survey, leads, Choices()), (*_second_cluster(plan, survey), *_own_faults(plan, survey))
+            )
+            blockers = outcome.next_plan.blockers
+            pending = [*outcome.failures]
+            if all(blocker.check in _MAY_SETTLE for blocker in blockers):
+                pending += (f"{blocker.node}: {blocker.check}" for blocker in blockers)
+            if not pending or failed_writes:
+                break
+            shown.what = f"waiting for the cluster to settle ({pending[0]})"
     await remember(world, survey, leads)
     if outcome.has_other_faults and not _expects_writes(plan, survey):
         return outcome

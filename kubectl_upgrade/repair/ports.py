@@ -59,7 +59,7 @@ class PortTest:
 
         await run_limited(connect, needed)
         if target in self._replaced and any(self._closed[origin, target] for origin in needed):
-            await self.run.act(StepId(HOP, "prepare", target, LISTEN.name), LISTEN, connect_while_listening)
+            await self.run.run_action(StepId(HOP, "prepare", target, LISTEN.name), LISTEN, connect_while_listening)
 
     async def _needed(self, target: str) -> dict[str, list[str]]:
         """Each node that has to connect to this one, and the addresses that it uses."""

@@ -40,14 +40,14 @@ class Stages:
     async def run_all(self) -> None:
         run, restore = self.run, self.run.plan.restore
         for index, stage in enumerate(run.plan.stages):
-            begun = run.has_changed(index)
+            begun = run.changed_earlier(index)
             if stage.stage == "stop" and restore and not restore.despite_quorum and not begun:
                 await require_no_quorum(run.world, run.plan)
             if stage.stage == "restore" and restore and restore.source == MEMBERS:
                 self._require_no_later_writes(restore)
             targets = targets_of(run.plan, stage, self.source)
             run.options.watch(StageBegins(HOP, stage.stage, targets))
-            act = KubeletCertificates(run).renew if stage.stage == "kubelets" else run.act
+            act = KubeletCertificates(run).renew if stage.stage == "kubelets" else run.run_action
             work = partial(self._target, stage, act, begun=begun)
             if stage.parallel:
                 await run_limited(work, targets)
@@ -72,7 +72,7 @@ class Stages:
                 resumable=False,
             )
         # a restore that has begun keeps its node, even if an earlier release has chosen it by another rule
-        begun = [name for name in copies if self.run.attempt(StepId(HOP, "restore", name, "restore-etcd"))]
+        begun = [name for name in copies if self.run.earlier_attempt(StepId(HOP, "restore", name, "restore-etcd"))]
         self.source = max(sorted(begun or copies), key=lambda name: (copies[name], name not in self.damaged))
         self.run.note(f"the newest intact copy is on {self.source}, at revision {copies[self.source]}")
         await self.run.history.record(journal_event.RestoreSource(self.source))
@@ -118,7 +118,7 @@ class Stages:
         try:
             await journal.run(step_id, STEPS[step_id.step].title, work, run.plan.nodes[step_id.target].machine)
         except UpgradeError as error:
-            if isinstance(error, StepError) and not run.changed and not run.has_changed():
+            if isinstance(error, StepError) and not run.changed_now and not run.changed_earlier():
                 error.fix = "the cluster was not changed; fix the cause, then run apply again"
                 if error.output:
                     error.with_output(error.output.text, error.output.where)
@@ -129,7 +129,7 @@ class Stages:
         """`earlier`: the step's output, if the node has completed it but the journal does not say so."""
         run, output = self.run, earlier
         if output is None:
-            run.changed |= STEPS[step_id.step].changes
+            run.changed_now |= STEPS[step_id.step].changes
             call = Call(run.plan, step_id.target, self.source, self.highest_revision, run.fence.run[:8])
             output = await act(step_id, action_of(step_id.step, call))
         self._read_output(step_id, output)

@@ -17,6 +17,7 @@ from kubectl_upgrade.model.lost_nodes import DELETE_NODE
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.world.polling import Polls
 
 _CAPACITY_SECONDS = 300
 _CAPACITY_POLL_SECONDS = 2.0
@@ -33,7 +34,8 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
     """
     world, working_on = run.world, run.working_on
     max_unavailable = stage.most_unavailable(len(worker.pool.nodes))
-    while True:
+    polls = Polls(world.clock, _CAPACITY_POLL_SECONDS)
+    async for _ in polls:
         run.raise_if_stopped(f"{worker.name} was not started")
         nodes = await run.api(run.node_list.fresh)
         require_nobody_else(run, worker, nodes)
@@ -55,11 +57,10 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
             with awaiting(lambda: Awaited(nodes=down)):  # noqa: B023 - it is called before the next iteration
                 wait = partial(until, world.clock, what, condition=missing_capacity)
                 await wait_while_leaving(run, wait, _CAPACITY_SECONDS, lambda: down)  # noqa: B023 - as above
-            continue
-        if len(down) + len(working_on) < max_unavailable:
+            polls.again_soon()
+        elif len(down) + len(working_on) < max_unavailable:
             working_on.add(worker.name)
             return
-        await world.clock.sleep(_CAPACITY_POLL_SECONDS)
 
 
 def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int) -> str | None:

@@ -14,6 +14,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.delays import pods_by_budget
 from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.workloads.holds import blocking_operator
+from kubectl_upgrade.world.polling import Polls
 
 # the number of a node's pods that each PodDisruptionBudget selects, as it was just before the drain
 type Needs = Mapping[Pdb, int]
@@ -39,8 +40,9 @@ class DrainTurns:
             if not conflict:
                 break
             run.notify_once(f"{name}: {conflict}")
-            while self._conflict(run, name, needs) == conflict:
-                await run.world.clock.sleep(_POLL_SECONDS)
+            async for _ in Polls(run.world.clock, _POLL_SECONDS):
+                if self._conflict(run, name, needs) != conflict:
+                    break
         self._needs[name] = needs
         self._draining.add(name)
         if name not in run.cordon_order:

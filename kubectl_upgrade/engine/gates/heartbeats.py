@@ -14,6 +14,7 @@ from kubectl_upgrade.facts.shapes import LeaseShape
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.world import Json
+from kubectl_upgrade.world.polling import Polls
 
 _NODE_LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 # a kubelet renews its Lease four times within the Lease's duration, which is 40 s by default
@@ -38,18 +39,18 @@ async def wait_for_heartbeats(run: Run) -> list[str]:
     """
     clock = run.world.clock
     first = await _read(run)
-    now, end = clock.now().timestamp(), clock.monotonic() + _LIMIT_SECONDS
+    now = clock.now().timestamp()
     silent = {name for name, beat in first.items() if abs(now - beat.at) > beat.interval + _MARGIN_SECONDS}
-    while silent:
-        silent &= {node.name for node in await run.api(run.node_list.fresh) if node.ready}
-        if not silent or clock.monotonic() >= end:
+    async for again in Polls(clock, _POLL_SECONDS, _LIMIT_SECONDS):
+        if again:  # any renewal counts from now on, because the node's clock may be wrong
+            latest = await _read(run)
+            silent = {name for name in silent if latest.get(name) == first[name]}
+        if silent:
+            silent &= {node.name for node in await run.api(run.node_list.fresh) if node.ready}
+        if not silent:
             break
         run.notify_once(f"waiting for a heartbeat of the kubelet on {some_of(sorted(silent, key=natural_sort_key))}")
         run.raise_if_stopped("waiting for the heartbeats of kubelets")
-        await clock.sleep(_POLL_SECONDS)
-        # any renewal counts from now on, because the node's clock may be wrong
-        latest = await _read(run)
-        silent = {name for name in silent if latest.get(name) == first[name]}
     return sorted(silent, key=natural_sort_key)
 
 

@@ -12,6 +12,7 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.workloads.health import NODE, Health
+from kubectl_upgrade.world.polling import Polls
 
 _POLL_SECONDS = 5.0
 
@@ -75,15 +76,12 @@ async def wait_if_leaving(run: Run, name: str) -> None:
 
 async def wait_while_not_ready(run: Run, name: str, seconds: int) -> bool:
     """Wait for a Node that is NotReady. Returns whether it has been deleted, or has become Ready during the wait."""
-    clock, read = run.world.clock, partial(read_node, run.world.cluster, name)
-    node = await run.api(read)
-    if node is None or node.ready:
-        return node is None
-    run.note(f"{name} is NotReady; waiting up to {seconds} s for it to come back or leave the cluster")
-    deadline = clock.monotonic() + seconds
-    while clock.monotonic() < deadline and not run.stop.reason:
-        await clock.sleep(_POLL_SECONDS)
-        node = await run.api(read)
+    async for again in Polls(run.world.clock, _POLL_SECONDS, seconds):
+        node = await run.api(partial(read_node, run.world.cluster, name))
         if node is None or node.ready:
-            return True
+            return node is None or again > 0
+        if not again:
+            run.note(f"{name} is NotReady; waiting up to {seconds} s for it to come back or leave the cluster")
+        if run.stop.reason:
+            break
     return False

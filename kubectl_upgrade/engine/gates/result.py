@@ -17,6 +17,7 @@ from kubectl_upgrade.workloads.health import KUBELET_CONNECTION, POD, Baseline
 from kubectl_upgrade.workloads.left_down import left_down
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
+from kubectl_upgrade.world.polling import Polls
 
 _PAUSE_SECONDS = 5
 # a readiness probe that fails for a moment must not fail the run. By default, it is repeated every 10 s
@@ -37,7 +38,7 @@ async def record_comparison(
     """
     before, clock = snapshot_store.decode_snapshot(baseline.before), run.world.clock
     outage_deadline = clock.monotonic() + _OUTAGE_SECONDS
-    while True:
+    async for _ in Polls(clock, _PAUSE_SECONDS):
         after = await run.api(lambda: read_snapshot(run.health, before))
         result = compare(before, after)
         states = (after.states.get((problem.kind, problem.name)) for problem in (*result.worse, *result.starting))
@@ -47,7 +48,6 @@ async def record_comparison(
         if run.stop.reason or clock.monotonic() + _PAUSE_SECONDS > until:
             break
         run.notify_once("waiting for pods to become Ready before the last comparison")
-        await clock.sleep(_PAUSE_SECONDS)
     await run.api(lambda: update_outages(run))
     await record_changed_images(run)
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)

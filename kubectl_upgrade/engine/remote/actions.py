@@ -29,6 +29,7 @@ from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Clock, Fence, Machine, Nodes, UnitStatus
+from kubectl_upgrade.world.polling import Polls
 
 type StillRuns = Callable[[], Awaitable[bool]]
 """Waits a moment, and returns False once the action has ended, or has passed its time limit."""
@@ -174,20 +175,20 @@ class ActionRunner:
     async def _start(self, unit: str, action: Action, back_by: float | None) -> float:
         """Start the unit. If `backups` or `prepare` is busy on the node, wait for it, and return the seconds waited."""
         start = partial(self.nodes.start, self.machine, self.fence, unit, action.name, action.args)
-        began, waited = self.clock.monotonic(), 0.0
-        while True:
+        began = self.clock.monotonic()
+        async for again in Polls(self.clock, _POLL_SECONDS):
+            waited = self.clock.monotonic() - began if again else 0.0
             try:
                 await self._retry_unreachable(start, action, back_by)
             except NodeBusyError as error:
-                is_outside_any_run = error.unit.startswith(f"upgrade-cp-{PREPARE_RUN_ID[:8]}-")
+                is_outside_any_run = error.unit.startswith(unit_prefix(PREPARE_RUN_ID))
                 if not is_outside_any_run or waited >= _BUSY_SECONDS:
                     raise
-                if not waited:
+                if not again:
                     self.warn(f"waiting for an action of `backups` or `prepare`: {error.unit}")
             else:
-                return waited
-            await self.clock.sleep(_POLL_SECONDS)
-            waited = self.clock.monotonic() - began
+                break
+        return waited
 
     async def _still_runs(self, unit: str, action: Action, deadline: float) -> bool:
         poll = partial(self.nodes.wait, self.machine, unit, _POLL_SECONDS)
@@ -302,6 +303,11 @@ def newest_attempt(host: Maybe[HostFacts], stem: str) -> Attempt | None:
     return max(attempts, key=lambda attempt: attempt.number, default=None)
 
 
+def unit_prefix(run: str) -> str:
+    """How the names of all systemd units of a run begin."""
+    return f"upgrade-cp-{run[:8]}-"
+
+
 def unit_stem(run: str, step: StepId) -> str:
     """A step's unit name without the attempt number: `upgrade-cp-<short run id>-<12 digits of the step id's hash>`."""
-    return f"upgrade-cp-{run[:8]}-{hashlib.sha256(str(step).encode()).hexdigest()[:12]}"
+    return unit_prefix(run) + hashlib.sha256(str(step).encode()).hexdigest()[:12]

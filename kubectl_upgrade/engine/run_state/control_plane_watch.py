@@ -1,4 +1,8 @@
-"""A long wait looks at the control plane first: what it waits for may only be a symptom of a broken component."""
+"""Probes the control plane during long waits, and tells the operator about components that are broken.
+
+A wait for a pod or a Node may drag on only because kube-scheduler, for example, is crash-looping. Without this, the
+operator would learn that only at the timeout.
+"""
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -12,12 +16,12 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World
 
-# before a wait's first look, and between two looks of any waits
-_LOOK_SECONDS = 40
+# how long a wait lasts before the first probe, and the minimum time between two probes
+_PROBE_SECONDS = 40
 
 
 async def broken_control_planes(world: World, control_planes: Iterable[Machine]) -> dict[str, Cause]:
-    """The nodes on which a component does not work, each with the cause."""
+    """Probe these nodes over ssh. Returns the cause for each node on which one of the static pods does not work."""
     causes = {}
     for name, host in (await probe_hosts(world.nodes, list(control_planes), ("health",))).items():
         health = host if isinstance(host, Unknown) else host.health
@@ -29,40 +33,48 @@ async def broken_control_planes(world: World, control_planes: Iterable[Machine])
 
 
 def nodes_in_progress(history: History, own_step: StepId | None) -> set[str]:
-    """The targets of the other running steps, which may have stopped a node's components on purpose."""
+    """The nodes that steps other than `own_step` are working on. Their components may be stopped on purpose."""
     return {StepId.parse(step).target for step in history.steps_open if step != str(own_step)}
 
 
 @dataclass(slots=True)
 class ControlPlaneWatch:
-    """It only reports, because a component may recover by itself."""
+    """Adds probes of the control plane to a run's waits. All waits share one instance, and so its rate limit.
+
+    It never ends a wait, because a component may recover by itself.
+    """
 
     world: World
     history: History
     control_planes: Sequence[Machine]
     note: Callable[[str], None]
-    _looked_at: float = -inf
+    """prints a line for the operator"""
+    _probed_at: float = -inf
     _reported: set[tuple[str, str]] = field(default_factory=set)
+    """the node and the broken part (`Cause.link`) of each fault at the last probe, so that none is reported twice"""
 
     def during[T](self, poll: Callable[[], Awaitable[T]], step: StepId | None = None) -> Callable[[], Awaitable[T]]:
-        """The poll of a wait that begins now, with a look at the control plane whenever one is due."""
+        """Wrap the condition of a wait that begins now, so that it first probes the control plane whenever that is due.
+
+        `step` is the step that waits. Its own node is probed too, unlike those of other running steps.
+        """
         clock = self.world.clock
         began = clock.monotonic()
 
-        async def look_and_poll() -> T:
-            if clock.monotonic() >= max(began, self._looked_at) + _LOOK_SECONDS:
-                await self._look(step)
+        async def probe_and_poll() -> T:
+            if clock.monotonic() >= max(began, self._probed_at) + _PROBE_SECONDS:
+                await self._probe_and_report(step)
             return await poll()
 
-        return look_and_poll
+        return probe_and_poll
 
-    async def _look(self, step: StepId | None) -> None:
-        self._looked_at = self.world.clock.monotonic()
+    async def _probe_and_report(self, step: StepId | None) -> None:
+        self._probed_at = self.world.clock.monotonic()
         busy = nodes_in_progress(self.history, step)
         causes = await broken_control_planes(
             self.world, (node for node in self.control_planes if node.name not in busy)
         )
-        self._looked_at = self.world.clock.monotonic()
+        self._probed_at = self.world.clock.monotonic()
         for name, cause in causes.items():
             if (name, cause.link) not in self._reported:
                 self.note(f"this wait may be due to the control plane on {name}: {cause.message}; {cause.fix}")

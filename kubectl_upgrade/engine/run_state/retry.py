@@ -15,13 +15,10 @@ from kubectl_upgrade.model.errors import (
 )
 from kubectl_upgrade.world import Clock
 from kubectl_upgrade.world.pending import track_retries, track_wait
+from kubectl_upgrade.world.polling import Polls
 
 # a single success may come from an API server that is about to stop, or from a cache
 GOOD_ANSWERS = 3
-# between the starts of two polls; short, because a run waits hundreds of times
-_AGAIN_SECONDS = 0.5
-# a gap this long between two polls means that the client was suspended; the first one does not count towards a timeout
-_SUSPENDED_SECONDS = 120
 # a load balancer drops a stopped API server within seconds; a single control plane's is down for minutes
 API_PATIENCE_SECONDS = 300
 # for checks before a run: long enough for a load balancer to drop a stopped API server; after that, ssh is used
@@ -60,34 +57,29 @@ async def until(  # noqa: PLR0913 - the condition, and how to poll it
     `conclusive`: one success is always enough, because a stale response cannot look like a success.
     `on_failure` is called with what is missing after each failed poll. Without it, the command line prints that.
     """
-    end = clock.monotonic() + limit_seconds
+    polls = Polls(clock, every_seconds, limit_seconds)
     good, enough = 0, 1 if conclusive else at_first
-    last, answered, suspended = "no response", clock.monotonic(), 0.0
     with track_wait("", limit_seconds, usual_seconds=_USUAL_SECONDS) as shown:
-        while good < enough:
-            asked, fix = clock.monotonic(), GENERAL_FIX
+        async for _ in polls:
+            fix = GENERAL_FIX
             try:
                 missing = await condition()
             except AccessError as error:
                 missing = error.message
                 fix = error.fix if isinstance(error, RenewalError) else fix
-            gap, answered = clock.monotonic() - answered, clock.monotonic()
-            suspended = suspended or (gap if gap > _SUSPENDED_SECONDS else 0.0)
             if missing is None:
                 good += 1
+                if good >= enough:
+                    return
+                polls.again_soon()
+                continue
+            good, enough = 0, 1 if conclusive else GOOD_ANSWERS
+            if on_failure:
+                on_failure(missing)
             else:
-                good, enough, last = 0, 1 if conclusive else GOOD_ANSWERS, missing
-                if on_failure:
-                    on_failure(missing)
-                else:
-                    shown.what = f"waiting for {what}: {missing}"
-                if answered >= end + suspended:
-                    message = f"timed out after {limit_seconds:g} s waiting for {what}: {last}"
-                    raise StepError(message, fix).with_awaited(Awaited())
-            if not good:
-                await clock.sleep(max(every_seconds / 2, asked + every_seconds - clock.monotonic()))
-            elif good < enough:
-                await clock.sleep(max(0.0, asked + _AGAIN_SECONDS - clock.monotonic()))
+                shown.what = f"waiting for {what}: {missing}"
+    message = f"timed out after {limit_seconds:g} s waiting for {what}: {missing}"
+    raise StepError(message, fix).with_awaited(Awaited())
 
 
 async def retry_api[T](

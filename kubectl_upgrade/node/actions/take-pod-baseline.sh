@@ -35,7 +35,7 @@ pod_uid=$2 namespace=$3
 shift 3
 for taint; do check_argument TAINT_ID "$taint" '[0-9a-f]{12}'; done
 
-await_pod "$((30 * SLOWNESS))" || no_pod "$why"
+await_pod "$pod_uid" "$((30 * SLOWNESS))" || no_pod "$why"
 service_address=$(find_service_address)
 service=$(outcome keeps_working reaches_service "$service_address")
 dns=ok

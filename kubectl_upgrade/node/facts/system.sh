@@ -1,22 +1,13 @@
 # Host state that an upgrade needs: binaries and their access to files, clock, free space, swap, failed units, the package
 # manager's locks and broken packages, and leftovers of earlier runs. It starts few processes: a plan queries hundreds of nodes.
 
-include common file-access file-locks free-space image-files kube-proxy node-binaries write-sizes
+include common exchange-undo file-access file-locks free-space image-files kube-proxy node-binaries write-sizes
 
-# start_ticks PID: print when a process started, in ticks since the boot. There are always 100 per second.
-start_ticks() {
-    local line
-    read -r line 2>/dev/null <"/proc/${1:-0}/stat" || return 1
-    # skip the name in parentheses, which may contain anything
-    # shellcheck disable=SC2086 # a list of words
-    set -- ${line##*) }
-    echo "${20}"
-}
-
-# age_of PID: in seconds.
+# age_of PID: print it in seconds. There are always 100 ticks per second.
 age_of() {
     local started
-    started=$(start_ticks "$1") && echo "$(((now - started) / 100))"
+    started=$(process_start "$1")
+    [ -n "$started" ] && echo "$(((now - started) / 100))"
 }
 
 # missing BINARY. The checks required-binaries and trial-possible know which nodes need which.
@@ -109,7 +100,8 @@ kept() {
     done
 }
 
-now=$(start_ticks $$) || exit 1
+now=$(process_start $$)
+[ -n "$now" ] || exit 1
 time=$(date +%s.%N) || exit 1
 echo "clock $time"
 programs=$(binary_directories)

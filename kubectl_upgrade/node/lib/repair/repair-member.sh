@@ -82,16 +82,24 @@ list_members() {
         awk -F ', ' 'NF == 6 && $1 ~ /^[0-9a-f]+$/ { sub(/,.*/, "", $4); print "member", $1, $6, $4, ($3 == "" ? "-" : $3) }'
 }
 
+# connection_state URL [CURL_OPTION…]: print `listening` if a TCP connection to this peer URL succeeds, whatever happens after that.
+# Otherwise print `refused`, `silent` after a timeout, or nothing after any other error.
+connection_state() {
+    local url="$1" output code=0
+    shift
+    output=$(etcd_curl "$url/version" "$@" --output /dev/null --write-out '\n%{time_connect}') || code=$?
+    # curl's last line is the time that it took to connect, which is zero if it did not.
+    case $(last_line "$output") in
+        *[1-9]*) echo listening ;;
+        *) case $code in 7) echo refused ;; 28) echo silent ;; esac ;;
+    esac
+}
+
 # Given a member list on stdin, print the peer URLs at which something listens.
 listening_peers() (
     while read -r kind _ _ url _; do
         case $kind:$url in member:http://* | member:https://*) ;; *) continue ;; esac
-        {
-            case $(etcd_curl "$url/version" --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '\n%{time_connect}' |
-                tail -n 1) in
-                *[1-9]*) echo "$url" ;;
-            esac
-        } &
+        if [ "$(connection_state "$url" --max-time "$((2 * SLOWNESS))")" = listening ]; then echo "$url"; fi &
     done
     wait
 )

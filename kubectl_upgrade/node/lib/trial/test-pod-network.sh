@@ -12,20 +12,20 @@ in_pod_network() {
     timeout "$((10 * SLOWNESS))" nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null
 }
 
-# Sets `pod_address`.
+# pod_is_running UID: sets `pod_address`.
 pod_is_running() {
-    find_pod_process || return 1
+    find_pod_process "$1" || return 1
     pod_address=$(in_pod_network ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); print $4; exit }')
     [ -n "$pod_address" ]
 }
 
-# await_pod SECONDS: wait until the pod runs and has an IP address. On failure, `why` has the reason.
+# await_pod UID SECONDS: wait until the pod runs and has an IP address. On failure, `why` has the reason.
 await_pod() {
-    retry_for_exactly "$1" 0.2 pod_is_running && return 0
-    if find_pod_process; then
+    retry_for_exactly "$2" 0.2 pod_is_running "$1" && return 0
+    if find_pod_process "$1"; then
         why="it runs without an IP address"
     else
-        why=$(kubelet_error $(($1 + 30))) || why="the kubelet did not start it within $1 s and logged no error"
+        why=$(kubelet_error "$1" $(($2 + 30))) || why="the kubelet did not start it within $2 s and logged no error"
     fi
     return 1
 }

@@ -1,15 +1,15 @@
-# Find the test pod on this worker. The client has created it through the API, and `pod_uid` is its UID.
+# Find the test pod on this worker. The client has created it through the API, and passes its UID.
 
 include common
 
 # shellcheck disable=SC2034 # actions use it
 uid_pattern='[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 
-# Sets `pod_pid` to the process of the pod's container. It is identified by its cgroup, which no other pod can enter.
+# find_pod_process UID: set `pod_pid` to the process of the pod's container. It is identified by its cgroup, which no other pod can enter.
 find_pod_process() {
     local cgroup pattern
     # the systemd cgroup driver replaces the dashes
-    pattern=pod$(printf '%s' "$pod_uid" | sed 's/-/[-_]/g')
+    pattern=pod$(printf '%s' "$1" | sed 's/-/[-_]/g')
     # shellcheck disable=SC2013 # paths in /proc have no blanks
     for cgroup in $(grep -ls "$pattern" /proc/[0-9]*/cgroup); do
         pod_pid=${cgroup%/cgroup}
@@ -22,10 +22,10 @@ find_pod_process() {
     return 1
 }
 
-# kubelet_error SECONDS: print the last error that the kubelet has logged about the pod within that time.
+# kubelet_error UID SECONDS: print the last error that the kubelet has logged about the pod within that time.
 kubelet_error() {
-    timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --since="@$(($(date +%s) - $1))" --output=cat --no-pager </dev/null 2>/dev/null |
-        grep -F "$pod_uid" | grep -F 'Error syncing pod' | tail -n 1 |
+    timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --since="@$(($(date +%s) - $2))" --output=cat --no-pager </dev/null 2>/dev/null |
+        grep -F "$1" | grep -F 'Error syncing pod' | tail -n 1 |
         sed -E -e 's/.*err"?[=:]"//; s/"[ ,]"?pod"?[=:].*//; s/\\//g' \
             -e 's/.*rpc error: code = [A-Za-z]+ desc = //; s/ "[0-9a-f]{64}"//; s/([^"])"+$/\1/' |
         one_line | grep .
