@@ -1,4 +1,7 @@
-"""Describes the first broken link on a node. What is broken behind it may only be a consequence."""
+"""Finds the root cause on a node: the first failure in the chain of parts that depend on each other.
+
+Failures further down that chain may only be consequences.
+"""
 
 from dataclasses import dataclass, replace
 

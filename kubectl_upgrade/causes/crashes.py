@@ -1,4 +1,7 @@
-"""Why a container crashes. An add-on's log is quoted. An application's may be private, so it is never read."""
+"""Finds out why a container crashes.
+
+An add-on's log is quoted. An application's may be private, so it is never read.
+"""
 
 import shlex
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""Which nodes have an image that a pod cannot pull. A drain may have evicted the very registry that serves it."""
+"""Explains a failed image pull, and finds the nodes that have the image.
+
+A drain may have evicted the registry that serves it.
+"""
 
 from collections.abc import Collection, Sequence
 from typing import NamedTuple

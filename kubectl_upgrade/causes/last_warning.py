@@ -1,4 +1,4 @@
-"""Why a pod does not start. Only its events say why a sandbox or a volume is missing."""
+"""Finds out from a pod's events why it does not start. Only they say why a sandbox or a volume is missing."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""The files and ConfigMaps that give components their flags and feature gates."""
+"""Finds the files and ConfigMaps that give components their flags and feature gates."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,4 +1,4 @@
-"""The virtual IP of the cluster's endpoint."""
+"""The check of the virtual IP of the cluster's endpoint."""
 
 from collections.abc import Iterator, Mapping
 

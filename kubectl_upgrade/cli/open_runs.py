@@ -1,4 +1,4 @@
-"""Keeps an unfinished run continuable: its plan file is not overwritten, and messages say how to get the plan back."""
+"""Protects the plan file of an unfinished run from being overwritten, and tells the user how to get that plan back."""
 
 import asyncio
 from collections.abc import Collection, Iterator, Sequence

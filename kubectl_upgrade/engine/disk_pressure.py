@@ -1,4 +1,4 @@
-"""Reports the nodes that get DiskPressure during a run. This stops nothing: the health gate judges the effects."""
+"""Watches for nodes that get DiskPressure during a run, and reports them. The health gate judges the effects."""
 
 import asyncio
 from collections.abc import AsyncIterator

@@ -1,4 +1,4 @@
-"""What every run changes by itself, whichever steps its plan has."""
+"""Lists what the engine itself changes in every run, in addition to the plan's steps."""
 
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_NAME, PROBE_NAME, RESULTS_NAME
 from kubectl_upgrade.planfile.plan import Plan

@@ -1,4 +1,4 @@
-"""How long a workload says that its pods may take to start, to finish and to terminate."""
+"""Reads from a workload's spec how long its pods may take to start, to finish and to terminate."""
 
 from datetime import datetime
 

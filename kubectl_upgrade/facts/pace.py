@@ -1,4 +1,4 @@
-"""The facts that affect how long a run takes. They vary between two looks at a cluster, so no plan contains them."""
+"""Collects the facts that affect how long a run takes. They change all the time, so no plan contains them."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

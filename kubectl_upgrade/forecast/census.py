@@ -1,4 +1,4 @@
-"""What the forecast has to know about the whole cluster. It reads this from the real one, and not through the relay."""
+"""Reads what the forecast has to know about the whole cluster: from the real cluster, and not from its copy."""
 
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,4 +1,7 @@
-"""What a failed wait was waiting for. engine/remote/failure_causes.py asks those nodes and pods for the cause."""
+"""The nodes and pods that a failed wait was waiting for.
+
+engine/remote/failure_causes.py examines them for the cause.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

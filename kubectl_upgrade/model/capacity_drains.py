@@ -1,5 +1,5 @@
-"""Nodes that must be drained although their kubelet keeps its minor version, because its new settings may not leave
-capacity for all pods.
+"""Finds the nodes whose new kubelet settings may not leave capacity for all their pods. They must be drained, although
+their kubelet keeps its minor version.
 """
 
 from kubectl_upgrade.model.configuration import KubeletSettings

@@ -1,4 +1,4 @@
-"""The advice for continuing an upgrade whose plan file is gone, or no longer fits."""
+"""Suggests how to continue an upgrade whose plan file is lost, or no longer fits the cluster."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The one rule for the nodes to which an evicted pod can move. Checks, drains and the forecast all use it."""
+"""Decides to which nodes an evicted pod can move. Checks, drains and the forecast all use this rule."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

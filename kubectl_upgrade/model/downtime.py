@@ -1,4 +1,4 @@
-"""From a run's journal: which workloads had no Ready pod and for how long, and which nodes had DiskPressure."""
+"""Reads from a run's journal how long workloads had no Ready pod, and which nodes had DiskPressure."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""The actions that may end early, and the exit codes with which they do."""
+"""The actions that a node or a client may stop early, and the exit codes that say which of the two did."""
 
 # the node has ended the work, because its live API server became much slower
 ENDED_BY_NODE = 79

@@ -1,4 +1,4 @@
-"""A loss that does not count against a run, or something that the run has not compared."""
+"""An *excuse* explains why a failure does not count against a run, or says what the run has not compared."""
 
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,4 +1,4 @@
-"""Pods that keep running while their kubelet restarts, and what about them that kubelet may get wrong."""
+"""Pods that keep running while their kubelet restarts, with the properties that the restarted kubelet may mishandle."""
 
 from collections.abc import Mapping
 from typing import Literal, NamedTuple

@@ -1,4 +1,4 @@
-"""Which API server may the kubelets of control planes use during an upgrade? Two ways to upgrade depend on it.
+"""Decides which API server the kubelets of control planes may use during an upgrade. Two ways to upgrade depend on it.
 
 - In one restart: the kubelet is replaced together with its control plane, if it cannot reach an older API server.
 - Via the endpoint: the kubelet uses the cluster's endpoint while kubeadm replaces the API server on its own node.

@@ -1,4 +1,4 @@
-"""Nodes on which the client could not get a root shell, grouped by the cause."""
+"""Groups the nodes on which the client could not get a root shell by the cause, and builds the errors for them."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What the pods of a run have lost, according to its journal."""
+"""Reads from a run's journal which local data its pods have lost."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""From a run's journal: the targets that it has worked on while their maintenance window was closed."""
+"""Reads from a run's journal which targets it has worked on while their maintenance window was closed."""
 
 from collections import defaultdict
 from dataclasses import dataclass, field

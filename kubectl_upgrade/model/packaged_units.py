@@ -1,4 +1,7 @@
-"""Manual edits of the systemd units that packages own. A package overwrites them, unlike its configuration files."""
+"""Manual edits of systemd units that belong to a package.
+
+An upgrade of the package overwrites them, unlike its configuration files.
+"""
 
 from collections.abc import Iterable
 from typing import Literal

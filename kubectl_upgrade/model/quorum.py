@@ -1,4 +1,7 @@
-"""Whether etcd and the API servers are healthy, and one etcd member may stop. Unknown counts as unhealthy."""
+"""Decides whether etcd and the API servers are healthy, and whether one etcd member may stop.
+
+An unknown state counts as unhealthy.
+"""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""The proof that a trial has read all objects, which goes from one node to another as an argument of the action.
+"""The argument that tells a trial that the trial on another node has already read all API objects.
 
 The plan does not contain it. node/lib/trial/trial-equal-data.sh says what it means.
 """

@@ -1,4 +1,4 @@
-"""What changes when the current kubeadm-config and kubelet-config are rolled out without an upgrade."""
+"""Finds what changes when the current kubeadm-config and kubelet-config are rolled out without an upgrade."""
 
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_address

@@ -1,4 +1,4 @@
-"""Which control plane holds the virtual IP of the cluster's endpoint. It can move at any time, so no plan pins it."""
+"""Finds the control plane that holds the endpoint's virtual IP. It can move at any time, so no plan pins it."""
 
 from kubectl_upgrade.model.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts, HostFacts

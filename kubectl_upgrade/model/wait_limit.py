@@ -1,4 +1,4 @@
-"""The rule for how long drains, rebooted nodes and the health gate wait for workloads.
+"""Decides how long drains, rebooted nodes and the health gate wait for workloads.
 
 A wait lasts as long as the awaited objects declare, counted from the last progress. Time spent waiting for another
 node of the same run does not count. A cap from the plan ends the wait in any case.

@@ -1,4 +1,4 @@
-"""For `status`: the workloads that are down now. It finds them as a resumed `apply` would, and records nothing."""
+"""Finds the workloads that are down now, for `status`. It does so as a resumed `apply` would, but records nothing."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,4 +1,7 @@
-"""In a plan file, a finding that is the same on several nodes is written once. In a Plan it is one entry per node."""
+"""Groups findings for the plan file, and expands them when it is read.
+
+The file has a finding that is the same on several nodes once, while a Plan has one entry per node.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, fields, replace

@@ -1,4 +1,7 @@
-"""The steps of a stage that make up a node's restart. The first Ctrl-C does not stop a node between two of them."""
+"""Finds the steps of a stage that make up a node's restart.
+
+The first Ctrl-C does not stop a node between two of them.
+"""
 
 from itertools import dropwhile
 

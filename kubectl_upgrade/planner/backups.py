@@ -1,4 +1,4 @@
-"""Which backups a rollback uses."""
+"""Chooses the backups that a rollback restores."""
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Lets a downloads directory take the place of the nodes' repositories and registries in the facts."""
+"""Replaces, in the facts, what repositories and registries offer with the contents of a downloads directory."""
 
 from collections.abc import Iterable
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Keeps a blocked plan from recording what no plan file may contain."""
+"""Refuses to write a blocked plan whose values would not match the schema of plan files."""
 
 from dataclasses import replace
 

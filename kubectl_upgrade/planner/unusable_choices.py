@@ -1,4 +1,7 @@
-"""Choices that turn out not to fit the cluster once its plan is made. The errors name them, not the plan's fields."""
+"""Refuses the user's choices that turn out not to fit the cluster once its plan is made.
+
+The errors name those choices, not the plan's fields.
+"""
 
 import math
 from collections.abc import Sequence

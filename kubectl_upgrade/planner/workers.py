@@ -1,4 +1,4 @@
-"""Which workers a plan upgrades, and in which stages."""
+"""Chooses the workers that a plan upgrades, and their stages."""
 
 from dataclasses import replace
 

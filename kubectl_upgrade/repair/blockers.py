@@ -1,4 +1,4 @@
-"""Faults that no plan can repair. Each finding says what the operator has to do."""
+"""Finds the faults that no plan can repair. Each finding says what the operator has to do."""
 
 from collections.abc import Iterator
 from fnmatch import fnmatch

@@ -1,4 +1,4 @@
-"""Before a repair changes anything, the diagnosis is repeated, and has to lead to the repair that was reviewed."""
+"""Repeats the diagnosis before a repair changes anything, and requires it to lead to the repair that was reviewed."""
 
 import asyncio
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What the kubeconfig and the state directory say about a cluster whose API is down."""
+"""Reads what the kubeconfig and the state directory know about a cluster whose API is down."""
 
 import ssl
 from contextlib import suppress

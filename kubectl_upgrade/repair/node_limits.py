@@ -1,4 +1,4 @@
-"""What could keep a control plane from getting new etcd data, from the fact repair-limits."""
+"""Parses the fact repair-limits, which reports what could keep a control plane from getting new etcd data."""
 
 from dataclasses import dataclass
 

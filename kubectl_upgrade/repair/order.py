@@ -1,4 +1,6 @@
-"""The order of a repair. Its safety depends on this order, so a plan with any other stages is refused."""
+"""Defines the order of a repair's stages. A plan with any other stages is refused, because safety depends on this
+order.
+"""
 
 from collections.abc import Iterator
 from typing import Literal

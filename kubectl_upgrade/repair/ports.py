@@ -1,4 +1,4 @@
-"""Before a repair stops anything, it tests every connection that the new etcd members will need."""
+"""Tests every connection that the new etcd members will need, before a repair stops anything."""
 
 from dataclasses import dataclass, field
 from functools import partial

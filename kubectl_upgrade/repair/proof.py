@@ -1,4 +1,7 @@
-"""Tests the data of etcd's members. That a member does not run proves nothing, and neither does the ID in an alarm."""
+"""Tests whether the data of etcd's members is intact.
+
+Neither a member that does not run nor the member ID in an alarm proves that its data is damaged.
+"""
 
 import asyncio
 from collections import Counter

@@ -1,4 +1,4 @@
-"""What a repair does, and what the operator has to do afterwards."""
+"""Describes what a repair does, and what the operator has to do afterwards."""
 
 from collections.abc import Iterator
 

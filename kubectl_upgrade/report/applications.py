@@ -1,4 +1,4 @@
-"""What happened to applications while a run lasted: their outages, and their pods on nodes that were not drained."""
+"""The sections of a report about applications: their outages, and their pods on nodes that were not drained."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

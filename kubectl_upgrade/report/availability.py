@@ -1,4 +1,4 @@
-"""The availability of the API in summaries and reports. Nothing is claimed for a period that was not measured."""
+"""Describes the availability of the API for summaries and reports, and names the periods that were not measured."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What has happened to the certificates of nodes in a run, according to the inspections in its journal."""
+"""Reports what has happened to the certificates of nodes in a run, from the inspections in its journal."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What a run has changed: the effects of the steps that its journal has as done, and what they have recorded."""
+"""Lists what a run has changed, from the effects and the recorded output of the steps that it has completed."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What a run did to the operating systems of its nodes: packages, kernels, reboots."""
+"""The section of a report about the nodes' operating systems: updated packages, kernels and reboots."""
 
 from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.model.text import duration, some_of

@@ -1,4 +1,4 @@
-"""What the summary and the report say about workloads: the comparison, and the health gate's excuses beside it."""
+"""The sections of a summary or report about workloads: their comparison, and the health gate's excuses."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING

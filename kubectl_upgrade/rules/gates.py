@@ -1,4 +1,4 @@
-"""Feature gates that a plan drops, because they have the value that their removal makes permanent."""
+"""Finds the feature gates that a plan can drop, because they have the value that their removal makes permanent."""
 
 from collections.abc import Iterator
 

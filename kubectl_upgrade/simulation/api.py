@@ -1,4 +1,4 @@
-"""What the API server answers, and what a request changes."""
+"""Simulates the API server: its answers, and the changes that requests make."""
 
 import asyncio
 import builtins

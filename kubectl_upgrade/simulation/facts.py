@@ -1,4 +1,4 @@
-"""What the scripts in node/facts print on a simulated node."""
+"""Simulates what the scripts in node/facts print on a node."""
 
 import inspect
 import json

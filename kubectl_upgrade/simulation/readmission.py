@@ -1,4 +1,4 @@
-"""A kubelet that starts admits its pods again, and fails those that it would not accept now."""
+"""Simulates how a starting kubelet admits its pods again, and fails those that it would not accept now."""
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -1,4 +1,4 @@
-"""What the steps that replace static pods in one restart have in common."""
+"""The base class of the steps that replace static pods in one restart."""
 
 from dataclasses import dataclass, fields
 

@@ -1,5 +1,6 @@
-"""What follows from the declarations of a step. Safety rules select steps with these tests instead of listing them, so
-that they also cover a step that is added later.
+"""Predicates on the declarations of a step, such as whether it restarts the kubelet.
+
+Safety rules select steps with them instead of listing steps, so that they also cover a step that is added later.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Failures that look unrelated one by one, but not together: several workloads, soon after one drain or reboot."""
+"""Finds workloads that failed together soon after one drain or reboot, although each failure alone looks unrelated."""
 
 from collections.abc import Iterable, Sequence
 

@@ -1,4 +1,4 @@
-"""The one rule for the data that a drain or a rollout takes from a workload.
+"""Decides which local data a workload loses in a drain or a rollout.
 
 Checks, drains, rollouts, the review and the result all use it. facts/local_volumes.py tells state from scratch space.
 """

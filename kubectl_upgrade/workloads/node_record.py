@@ -1,4 +1,7 @@
-"""What a node ran and offered before the run changed it, and what of that is not back yet."""
+"""A node's *record*: the pods that it ran and the resources that it offered before the run changed it.
+
+Comparing the node with its record shows what has not come back yet.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Compares the health of workloads with a baseline, and tells which losses the run answers for."""
+"""Compares the health of workloads with a baseline, and finds the losses that count against the run."""
 
 from collections import Counter
 from collections.abc import Collection, Container, Iterator

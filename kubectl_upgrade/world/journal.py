@@ -1,4 +1,7 @@
-"""A file of entries with checksums. An entry is on disk when `append` returns, and damage is always noticed."""
+"""Appends entries with checksums to a file, and reads them.
+
+An entry is on disk when `append` returns, and damage is always noticed.
+"""
 
 import json
 import os

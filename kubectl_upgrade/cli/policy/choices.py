@@ -1,4 +1,7 @@
-"""The choices of one call of `plan` or `check`. The modules that read a policy are loaded only if there is one."""
+"""Collects the choices of one call of `plan` or `check` from its flags and its policy file.
+
+The modules that read a policy are loaded only if there is one.
+"""
 
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -1,4 +1,4 @@
-"""What a valid policy says, but its author may not have meant."""
+"""Warns about values in a policy that are valid, but probably not what its author meant."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""When the user started the command. Importing modules and reading a plan count towards the time without output."""
+"""Records when the user started the command, so that imports and reading a plan count as time without output."""
 
 import time
 

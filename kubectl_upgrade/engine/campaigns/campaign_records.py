@@ -1,4 +1,4 @@
-"""What a run writes for the next client of its campaign: why it stopped, and how it ended."""
+"""Records why a run stopped and how it ended, for the next client of its campaign."""
 
 from dataclasses import replace
 

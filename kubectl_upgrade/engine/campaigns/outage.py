@@ -1,4 +1,4 @@
-"""Exit code 9: for a run that has just left an application down, and for a campaign whose result still records that."""
+"""Exits with code 9 if a run has left an application down, or if a campaign's stored result still records that."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Lets a run follow the readiness of workloads, and keeps their outages in its journal. This stops nothing."""
+"""Follows the readiness of workloads during a run, and records their outages in the journal."""
 
 import asyncio
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,6 @@
-"""Gives the rules of `workloads/excuses` the state of the run, and keeps their results in the run's baseline."""
+"""Applies the rules of `workloads/excuses`, which say when a failure does not count against a run, and stores their
+results in the run's baseline.
+"""
 
 from collections.abc import Iterable
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The *gate* is the set of conditions that must hold before the run changes a node. A plan cannot omit it.
+"""Runs the *gate*: the conditions that must hold before the run changes a node. A plan cannot omit it.
 
 A node's `Phase` says how far an earlier apply has taken it: UNTOUCHED, PREPARED, ADMITTED (it has passed its gate),
 DISRUPTED (it is cordoned, or something was restarted) or DONE. A half-done node is exempt from some conditions.

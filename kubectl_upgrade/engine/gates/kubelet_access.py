@@ -1,4 +1,4 @@
-"""An API server that reached a kubelet before a node was changed has to reach it afterwards.
+"""Verifies that an API server which could reach a kubelet before a node was changed can still reach it afterwards.
 
 Otherwise `kubectl logs`, `exec` and `port-forward` fail, although every pod stays Ready. The request is sent on a
 control plane node with admin.conf, which selects the API server and needs no permission of the operator.

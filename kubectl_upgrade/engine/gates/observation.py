@@ -1,4 +1,4 @@
-"""Keeps a run from ending before the effects of its last disruptive steps can have shown."""
+"""Waits at the end of a run until failures that its last disruptive steps may have caused would be visible."""
 
 from datetime import datetime
 from math import ceil

@@ -1,4 +1,4 @@
-"""Lets the waits after a control plane's restart, and the gate of the next one, share their checks of etcd.
+"""Checks etcd once for both the waits after a control plane's restart and the gate of the next control plane.
 
 Each of them requires three successes in a row. They count the same series instead of starting one each.
 """

@@ -1,4 +1,4 @@
-"""What the nodes in progress read together, so that their number does not multiply the load on the API server."""
+"""Shares API reads between the nodes in progress, so that their number does not multiply the API server's load."""
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass

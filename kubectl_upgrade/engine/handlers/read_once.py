@@ -1,4 +1,4 @@
-"""Passes on what one trial of the control plane has read, so that other nodes need not read the same objects again."""
+"""Passes on which API objects one control plane's trial has read, so that the other trials can skip them."""
 
 from dataclasses import dataclass, field, replace
 

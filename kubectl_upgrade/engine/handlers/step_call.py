@@ -1,4 +1,4 @@
-"""One step on one target, and the two usual ways to run it: through the API, or as an *action*, a script on the node.
+"""Runs one step on one target: through the API, or as an *action*, which is a script on the node.
 
 Two guards keep other clients out: the *lock* is a Lease in the cluster, and the *fence* is a file on each node.
 """

@@ -1,4 +1,6 @@
-"""Saves time by letting nodes of the next stage run their first, non-disruptive steps during a step of this one."""
+"""Overlaps two stages to save time: the nodes of the next stage run their first, non-disruptive steps while a step of
+the current stage is in progress.
+"""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field

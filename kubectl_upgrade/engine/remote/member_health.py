@@ -1,4 +1,4 @@
-"""The health of single control plane nodes, for comparing it before and after work that loads them."""
+"""Reads the health of single control plane nodes, to compare it before and after work that loads them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""A command's first request to the API server.
+"""Verifies that the API server responds. This is a command's first request.
 
 Commands send it before they import the checks, the steps and the planner, because importing those takes longer than a
 refused connection does. This module therefore imports none of them.

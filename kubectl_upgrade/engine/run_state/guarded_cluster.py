@@ -1,4 +1,4 @@
-"""The cluster as steps see it: a change requires the run's lock."""
+"""Wraps the API client that steps use, so that every change requires the run's lock."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""The progress of a run, according to its journal. If the journal is lost, the nodes and the cluster have it too."""
+"""Writes a run's journal, and derives the run's progress from it.
+
+If the journal is lost, that progress can also be recovered from the nodes and the cluster.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable

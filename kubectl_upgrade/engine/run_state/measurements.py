@@ -1,4 +1,4 @@
-"""The results of the availability probe according to a journal, and the periods that they do not cover."""
+"""Reads the results of the availability probe from a journal, and finds the periods that they do not cover."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""A test pod that is judged by its status in the API alone, so that no action has to run on its node."""
+"""Runs a test pod that is judged only by its status in the API, so that no action has to run on its node."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,4 +1,4 @@
-"""Whether a node has started its test pod before the run, according to the API."""
+"""Reads from the API whether a node has started its test pod before the run."""
 
 from dataclasses import dataclass, field
 from typing import Literal

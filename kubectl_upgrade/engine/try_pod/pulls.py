@@ -1,4 +1,4 @@
-"""A node that could pull an image before its reboot must be able to afterwards.
+"""Verifies that a node which could pull an image before its reboot can still do so afterwards.
 
 A timeout or a failed lookup looks the same whether the node or the registry is at fault. A node is therefore blamed
 only if another one pulls the same image, both before and after its last attempts.

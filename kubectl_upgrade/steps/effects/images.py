@@ -1,4 +1,4 @@
-"""What it changes to pull and to mount container images."""
+"""The effects of pulling and mounting container images."""
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site, command, only, other

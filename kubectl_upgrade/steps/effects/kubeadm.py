@@ -1,4 +1,4 @@
-"""What kubeadm changes, and what node/lib/kubeadm/kubeadm.sh does around it."""
+"""The effects of running kubeadm, including what node/lib/kubeadm/kubeadm.sh does around it."""
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, only, other

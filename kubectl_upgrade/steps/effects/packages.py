@@ -1,4 +1,4 @@
-"""What it changes to download and install packages, in each package family. `family` is its name, such as `apt`."""
+"""The effects of downloading and installing packages, in each package family. `family` is its name, such as `apt`."""
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, command, file, only

@@ -1,4 +1,4 @@
-"""What it changes to restart a kubelet or a control plane's components."""
+"""The effects of restarting a kubelet or a control plane's components."""
 
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other

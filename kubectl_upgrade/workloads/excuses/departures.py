@@ -1,4 +1,4 @@
-"""Whether a worker whose Node was deleted has simply left, or was broken by the run and then removed."""
+"""Decides whether a worker whose Node was deleted has simply left, or was broken by the run and then removed."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Which losses somebody else's rollout explains: only those of a template that has never been seen to work."""
+"""Excuses failures that somebody else's rollout explains: only those of a template that was never seen to work."""
 
 from math import inf
 

@@ -1,4 +1,4 @@
-"""Which failures a run answers for: those on its nodes, and those that follow a change of the control plane."""
+"""Decides which failures count against a run: those on its nodes, and those after a change of the control plane."""
 
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Losses that the health gate passes over, because they are intended or because it cannot judge them."""
+"""Describes the losses that the health gate ignores, because they are intended or because it cannot judge them."""
 
 from collections.abc import Iterator
 
