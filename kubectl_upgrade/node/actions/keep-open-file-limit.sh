@@ -1,6 +1,7 @@
 #!/bin/sh
-# Containers inherit the LimitNOFILE of containerd.service. If the package of containerd VERSION would change it, write the current
-# value to a drop-in. The value comes from systemd and not from /proc, because a Go program raises its own soft limit.
+# Keep the containers' limit of open files through an upgrade of containerd. Containers inherit the LimitNOFILE of containerd.service.
+# If the package of containerd VERSION would change it, write the current value to a drop-in. The value comes from systemd and not from
+# /proc, because a Go program raises its own soft limit.
 
 . "${0%/*}/../lib/action.sh"
 include containerd-release containerd-service

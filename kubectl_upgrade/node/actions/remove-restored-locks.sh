@@ -1,5 +1,6 @@
 #!/bin/sh
-# A snapshot that was taken during a run contains that run's Leases, and its labels and cordons on Nodes (model/names.py). Remove them.
+# Remove a run's Leases, and its labels and cordons on Nodes (model/names.py), from a restored cluster. A snapshot contains them if it
+# was taken during that run.
 
 . "${0%/*}/../lib/action.sh"
 include repair

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Would this node's control plane start again with the files that it has now? Start its components up to COMPONENT from their live
-# manifests, on an empty etcd and isolated as in try-control-plane. Nothing on the node changes. No step runs this action:
+# Test whether this node's control plane would start again with the files that it has now. Start its components up to COMPONENT from
+# their live manifests, on an empty etcd and isolated as in try-control-plane. Nothing on the node changes. No step runs this action:
 # confirm-configuration.sh does, before a restart. If it cannot run here, its last line says why, and it exits with
 # `exit_cannot_validate`.
 

@@ -1,5 +1,5 @@
-# Time limits are written for a node of ordinary speed, and are multiplied by SLOWNESS: a whole number from 1 to 10. probe.sh and
-# helper.sh measure it before they start a script, and a wait measures it again every few seconds.
+# Extend time limits on a slow node. Time limits are written for a node of ordinary speed, and are multiplied by SLOWNESS: a whole
+# number from 1 to 10. probe.sh and helper.sh measure it before they start a script, and a wait measures it again every few seconds.
 #
 # Run a command under with_timeout, and limit a wait with retry_for, or with set_deadline and before_deadline.
 

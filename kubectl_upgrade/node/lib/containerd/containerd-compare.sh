@@ -1,4 +1,4 @@
-# Does the configuration mean the same to the new containerd as to the running one? These functions read the settings `old` and
+# Check that the configuration means the same to the new containerd as to the running one. These functions read the settings `old` and
 # `new` (containerd-config.sh), and print `PROBLEM<tab>FIX` for each difference.
 
 include containerd-config containerd-settings

@@ -1,5 +1,5 @@
-# May an action write this much? Free space ends at the kubelet's eviction threshold: below it, the kubelet taints the node and deletes
-# unused images. If that is not enough, it evicts pods, regardless of their PodDisruptionBudgets.
+# Check that an action has the disk space for what it will write. Free space ends at the kubelet's eviction threshold: below it, the
+# kubelet taints the node and deletes unused images. If that is not enough, it evicts pods, regardless of their PodDisruptionBudgets.
 
 include free-space unused-images uploads write-sizes
 

@@ -1,4 +1,4 @@
-# Does this node need a reboot?
+# Find out whether this node needs a reboot.
 
 include kernels
 

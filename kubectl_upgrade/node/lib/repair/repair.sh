@@ -1,4 +1,4 @@
-# Every action of a repair includes this file.
+# The helpers that all actions of a repair share.
 
 include repair-member local-apiserver etcd-member kubeconfig
 

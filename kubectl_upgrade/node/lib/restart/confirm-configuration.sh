@@ -1,5 +1,5 @@
-# Stop no component that could not start again. A process stays healthy after a file that it read at its start has been damaged,
-# and then neither the new version nor a revert brings it back.
+# Verify, before a component is stopped, that its configuration would let it start again. A process stays healthy after a file that it
+# read at its start has been damaged, and then neither the new version nor a revert brings it back.
 
 include common component-health component-processes configuration-files exchange-undo key-pairs kubeconfig static-pod
 

@@ -1,4 +1,4 @@
-# Does this node have the disk space and memory for a second control plane?
+# Check that this node has the disk space and memory for a second control plane.
 # The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
 #   not_tried WHY  end the action without a trial
 

@@ -1,5 +1,6 @@
-# The control of a failed trial: the running version, started from its live manifests in the same way. If it fails alike although the
-# live component is healthy, the trial lacks something that the pod has. The control gets an empty etcd, so data never makes it fail.
+# Repeat a failed trial with the running version, as a control: it is started from its live manifests in the same way. If it fails
+# alike although the live component is healthy, the trial lacks something that the pod has. The control gets an empty etcd, so data
+# never makes it fail.
 # `trial_dir` is the trial's directory (trial-stages.sh). The action defines:
 #   not_tried WHY  end the action without a trial
 

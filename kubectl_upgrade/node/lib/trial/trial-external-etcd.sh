@@ -1,5 +1,5 @@
-# With external etcd, the trial's API server runs on a snapshot of it, which a private etcd serves. That tries the API server on the
-# real data, but says nothing about the external etcd itself.
+# Copy an external etcd for a trial. With external etcd, the trial's API server runs on a snapshot of it, which a private etcd serves.
+# That tries the API server on the real data, but says nothing about the external etcd itself.
 # The action sets `backup` to the name of a rollback's backup or to nothing, and defines:
 #   not_tried WHY  end the action without a trial
 

@@ -1,5 +1,5 @@
-# A network namespace does not isolate Unix sockets in a component's volumes. Konnectivity's, for example, is a tunnel into the live
-# cluster. `trial_dir` is the trial's directory (trial-stages.sh).
+# Keep a trial from using the Unix sockets of the live cluster. A network namespace does not isolate Unix sockets in a component's
+# volumes. Konnectivity's, for example, is a tunnel into the live cluster. `trial_dir` is the trial's directory (trial-stages.sh).
 # The action defines:
 #   not_tried WHY  end the action without a trial
 

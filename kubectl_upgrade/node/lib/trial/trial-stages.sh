@@ -1,5 +1,6 @@
-# An action that works on a copy of the cluster runs itself three times: on the node, in new mount and PID namespaces
-# (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start). trial-data.sh names what it provides.
+# Enter the namespaces that isolate a trial or a forecast. An action that works on a copy of the cluster runs itself three times: on
+# the node, in new mount and PID namespaces (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start).
+# trial-data.sh names what it provides.
 
 include image-files private-disk pod-root trial-capacity trial-data trial-external-etcd trial-errors etcd-external
 include trial-snapshot trial-sockets watch

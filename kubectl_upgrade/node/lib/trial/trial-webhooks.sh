@@ -1,4 +1,5 @@
-# A trial has no network, so its API server reaches no webhook. `trial_dir` is the trial's directory (trial-stages.sh).
+# Turn off the webhooks of a trial's API server, which has no network and could not reach them. `trial_dir` is the trial's directory
+# (trial-stages.sh).
 
 include pod-root trial-components
 
