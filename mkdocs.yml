@@ -31,43 +31,40 @@ nav:
 - Home:
   - README.md
   - About the plugin: about.md
-  - Update from an earlier commit: updating.md
+  - updating.md
 - Guides:
   - Getting started:
-    - Your first upgrade: guides/first-upgrade.md
-    - Upgrade a production cluster: guides/production.md
-    - Installation: guides/install.md
+    - guides/first-upgrade.md
+    - guides/production.md
+    - guides/install.md
   - Planning:
-    - Versions: guides/versions.md
-    - Policy files and pools: guides/policy.md
-    - Workers, canaries and windows: guides/workers.md
-    - Packages and binaries: guides/packages.md
-    - Hooks: guides/hooks.md
+    - guides/versions.md
+    - guides/policy.md
+    - guides/packages.md
+    - guides/hooks.md
+  - During a run:
+    - guides/stages.md
+    - guides/control-planes.md
+    - guides/workers.md
+    - guides/health-gate.md
   - When something goes wrong:
-    - Troubleshooting: guides/troubleshooting.md
-    - Rollback and backups: guides/rollback.md
-    - Disaster recovery: guides/recovery.md
+    - guides/troubleshooting.md
+    - guides/rollback.md
+    - guides/recovery.md
   - Maintenance and automation:
-    - Maintenance: guides/maintenance.md
-    - Fleets: guides/fleets.md
+    - guides/maintenance.md
+    - guides/fleets.md
 - Reference:
-  - Commands: reference/commands.md
-  - Glossary: reference/glossary.md
-  - Output for scripts: reference/output.md
-  - Files:
-    - The plan file: reference/plan-file.md
-    - Plan reference: reference/plan-reference.md
-  - Before an upgrade:
-    - Checks: reference/checks.md
-    - Kubernetes minor versions: reference/rules.md
-  - During an upgrade:
-    - Stages and their duration: guides/stages.md
-    - Steps: reference/steps.md
-    - Control plane nodes: guides/control-planes.md
-    - The health gate: guides/health-gate.md
-  - What was tested: reference/tested.md
-  - Benchmarks: reference/benchmarks.md
+  - reference/commands.md
+  - reference/checks.md
+  - reference/steps.md
+  - reference/rules.md
+  - reference/plan-file.md
+  - reference/output.md
+  - reference/glossary.md
+  - reference/tested.md
+  - reference/benchmarks.md
 - Internals:
-  - Architecture: internals/architecture.md
-  - Extending the plugin: internals/extending.md
-  - The test suites: internals/testing.md
+  - internals/architecture.md
+  - internals/extending.md
+  - internals/testing.md

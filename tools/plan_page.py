@@ -1,31 +1,44 @@
-"""Generates docs/reference/plan-reference.md from the plan file's schema."""
+"""Generates the tables of the fields of plans and policies in the manual, from their schemas."""
 
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from kubectl_upgrade.checks import CHECKS
-from kubectl_upgrade.planfile.schema import schema
+from kubectl_upgrade.cli.policy.schema import schema as policy_schema
+from kubectl_upgrade.planfile.schema import schema as plan_schema
 from kubectl_upgrade.steps import STEPS
+from tools.proof.page import with_tables
 
-PUBLISHED = Path(__file__).parents[1] / "docs/reference/plan-reference.md"
-_HEAD = """\
-# Plan reference
-
-`make docs` generates this page from the [schema](../../schemas/plan.v1.schema.json), which editors can also use.
-[The plan file](plan-file.md) explains how the parts work together and what makes a plan unsafe. [Steps](steps.md)
-lists the values in `with`. Fields that are not required may be omitted.
-"""
+_DOCS = Path(__file__).parents[1] / "docs"
+PUBLISHED = (_DOCS / "reference/plan-file.md", _DOCS / "guides/policy.md")
 
 
-def page() -> str:
-    """The text of the page: the plan first, then the types of its fields, in the order of their first use."""
-    definitions = schema()["$defs"]
+def tables() -> dict[str, str]:
+    """The generated blocks, by their names."""
+    return {"plan-fields": _plan_fields(), "policy-fields": _policy_fields()}
+
+
+def _plan_fields() -> str:
+    """The plan first, then the types of its fields, in the order of their first use."""
+    definitions = plan_schema()["$defs"]
     known = ["Plan"]
     # docs/reference/steps.md describes the values of steps
     for name in known:
         known += [found for found in _references(definitions[name].get("properties")) if found not in known]
-    return _HEAD + "".join(f"\n{part}\n" for name in known for part in _section(name, definitions[name]))
+    return "\n\n".join(part for name in known for part in _section(name, definitions[name]))
+
+
+def _policy_fields() -> str:
+    definitions = policy_schema()["$defs"]
+    policy, pool = (definitions[name]["properties"] for name in ("Policy", "PolicyPool"))
+    places = {(True, True): "top or pool", (True, False): "top", (False, True): "pool"}
+    rows = (
+        f"| `{field}` | {places[field in policy, field in pool]} | {_cell(part['description'])} |"
+        for field, part in (pool | policy).items()
+        if "description" in part
+    )
+    return "\n".join(("| Field | Where | Meaning |", "|---|---|---|", *rows))
 
 
 def _references(part: Any) -> Iterator[str]:
@@ -40,7 +53,7 @@ def _references(part: Any) -> Iterator[str]:
 
 
 def _section(name: str, definition: dict[str, Any]) -> Iterator[str]:
-    yield f"## {name}"
+    yield f"### {name}"
     yield definition["description"]
     required = definition.get("required", ())
     rows = ["| Field | Type | | Meaning |", "|---|---|---|---|"]
@@ -92,4 +105,5 @@ def _cell(text: str) -> str:
 
 
 if __name__ == "__main__":
-    PUBLISHED.write_text(page())
+    for file in PUBLISHED:
+        file.write_text(with_tables(file.read_text(), tables()))

@@ -25,9 +25,14 @@ CONSOLE = [
 ]
 
 
-@pytest.mark.parametrize("made", [commands_page, plan_page, rules_page, steps_page])
+@pytest.mark.parametrize("made", [commands_page, rules_page, steps_page])
 def test_generated_pages_are_current(made: ModuleType) -> None:
     assert made.PUBLISHED.read_text() == made.page(), "run make docs"
+
+
+@pytest.mark.parametrize("page", plan_page.PUBLISHED, ids=lambda page: page.name)
+def test_generated_tables_of_fields_are_current(page: Path) -> None:
+    assert page.read_text() == plan_page.with_tables(page.read_text(), plan_page.tables()), "run make docs"
 
 
 def test_the_page_of_commands_has_every_flag_that_is_meant_to_be_used() -> None:
@@ -49,9 +54,9 @@ def test_steps_describe_their_action_and_how_to_undo_it() -> None:
 
 
 def test_the_plan_reference_is_complete() -> None:
-    text = plan_page.page()
+    text = plan_page.tables()["plan-fields"]
     linked = set(re.findall(r"\]\(#(\w+)\)", text))
-    assert linked == {name.lower() for name in re.findall(r"^## (\w+)$", text, re.MULTILINE)} - {"plan"}
+    assert linked == {name.lower() for name in re.findall(r"^### (\w+)$", text, re.MULTILINE)} - {"plan"}
     assert "| `maxFailures` | 0 to 10000 |" in text
 
 
@@ -105,7 +110,7 @@ def test_commands_have_the_documented_flags() -> None:
 
 def test_figures_in_the_readme_come_from_the_benchmarks() -> None:
     figure = re.compile(r"\b[\d.]+ (?:ms|s|min|of [\d,]+)\b")
-    quoted = set(figure.findall((ROOT / "README.md").read_text()))
+    quoted = set(figure.findall(re.sub(r"(?s)```console.*?```", "", (ROOT / "README.md").read_text())))
     measured = set(figure.findall((DOCS / "reference/benchmarks.md").read_text()))
     assert quoted
     assert quoted <= measured

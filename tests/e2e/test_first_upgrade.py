@@ -37,11 +37,16 @@ OMITTED = (
     (r"^  info  .*\n(        -> .*\n)?", ""),
     # prepare and apply repeat the findings of plan
     (r"\A(?!checking|Upgrade of)(.*\n)*?\n", "…\n"),
-    # all that show prints after its summary
-    (r"^\nDifferences from the default plan(.*\n)*", "…\n"),
-    # all differences but one
-    (r"^/etc/kubernetes/manifests/(.*\n)*?(?=/var/lib/kubelet/config.yaml)", "…\n"),
-    (r"^\n/var/lib/kubelet/instance-config.yaml(.*\n)*?(?=ready )", "…\n"),
+    # details of plan, show, prepare and apply, in this order
+    (r"^(        -> the plan first|note: |1 control plane, |review it:|prepare it:|run it:).*\n", "…\n"),
+    (r"^Waivers(.*\n)*", "…\n"),
+    (r"^Changes for (.*\n)*?(?=ready )", "…\n"),
+    (r"^drain forecast: (.*\n)*?(?=all )", "…\n"),
+    (r"^This upgrades .*\n", "…\n"),
+    (r"^[\d:]{8}  estimated (.*\n)*?(?=.*\n.*/first-control-plane)", "…\n"),
+    (r"^.*/clean-up: (.*\n)*?(?=lab is at)", "…\n"),
+    (r"^Backups stay (.*\n)*?(?=Upgraded )", "…\n"),
+    (r"(…\n)+", "…\n"),
 )
 
 

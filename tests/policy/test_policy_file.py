@@ -23,7 +23,6 @@ from tests.support.label_pools import HEADER, choices_of, policy_choices, write_
 ROOT = Path(__file__).parents[2]
 EXAMPLE = (ROOT / "plans/policy/upgrade.yaml").read_text()
 GUIDE = (ROOT / "docs/guides/policy.md").read_text()
-REFERENCE = (ROOT / "docs/guides/policy.md").read_text()
 WAIVER = "waivers: [{check: cgroup-v1, reason: soon, until: 2999-01-31}]"
 # the text of a policy → the flags that mean the same
 SAME = {
@@ -84,7 +83,7 @@ def test_every_choice_of_plan_has_a_field_that_is_tested_and_documented():
     wanted = {"waivers" if name == "waive" else camel(name.removeprefix("no_")) for name in flags}
     assert {field.key for field in fields_of(Policy)} - {"apiVersion", "kind", "pools"} == wanted
     assert {key for text in SAME for key in yaml.safe_load(text)} == wanted
-    assert [key for key in wanted if f"`{key}`" not in REFERENCE] == []
+    assert [key for key in wanted if f"`{key}`" not in GUIDE] == []
 
 
 def test_a_policy_without_choices_changes_nothing():

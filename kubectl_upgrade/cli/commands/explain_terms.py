@@ -28,7 +28,7 @@ def terms() -> Iterator[Term]:
         yield Term(kind, "warning", f"{meaning} {allow}")
     steps = {step.__name__: name for name, step in STEPS.items()}
     for file, schema, page in (
-        ("plan", plan_schema(), "reference/plan-reference"),
+        ("plan", plan_schema(), "reference/plan-file/fields"),
         ("policy", policy_schema(), "guides/policy"),
     ):
         for owner, definition in schema["$defs"].items():
