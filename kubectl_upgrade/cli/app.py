@@ -12,7 +12,7 @@ from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.mistakes.hints import instead_of_command
 from kubectl_upgrade.cli.mistakes.misread_flags import check_flags
 from kubectl_upgrade.cli.mistakes.parser_errors import translate_parser_errors
-from kubectl_upgrade.cli.topics import write_flags
+from kubectl_upgrade.cli.topics import write_flags, write_text
 from kubectl_upgrade.model.errors import UsageError
 
 PROG = "kubectl upgrade-cp"
@@ -90,6 +90,7 @@ app = typer.Typer(
     help="""Upgrade a kubeadm cluster from a plan file that a person has reviewed.
 
     \b
+      kubectl upgrade-cp host-keys         confirm the nodes' ssh host keys
       kubectl upgrade-cp plan -o p.yaml    write a plan; changes nothing
       kubectl upgrade-cp show p.yaml       review it
       kubectl upgrade-cp prepare p.yaml    download and test in advance
@@ -100,8 +101,8 @@ app = typer.Typer(
       kubectl upgrade-cp plan --repair -o p.yaml
     """,
     epilog="Exit codes: 0 success, 1 a bug, 2 wrong usage, 3 invalid or stale plan, 4 a check blocks, "
-    "5 a step failed or is still running, 6 no access, 7 locked by another run, 8 stopped on request, 130 interrupted, "
-    "143 SIGTERM in a campaign.",
+    "5 a step failed or is still running, 6 no access, 7 locked by another run, 8 stopped on request, "
+    "9 finished with an application down, 130 interrupted, 143 SIGTERM in a campaign.",
     no_args_is_help=True,
     add_completion=False,
     # rich's tables cut off long flags in a terminal of 80 columns
@@ -180,6 +181,12 @@ _NO_VALUE = re.compile(r"$|-|v?[0-9]|latest-patch$")
 
 class Command(TyperCommand):
     """A command that also accepts `-f PLAN`, and explains what to use instead of a wrong flag."""
+
+    def format_help_text(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - typer's signature
+        write_text(self.help, formatter)
+
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - typer's signature
+        write_text(self.epilog, formatter)
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
         write_flags(self.get_params(ctx), ctx, formatter)

@@ -2,6 +2,8 @@
 
 import re
 from collections.abc import Iterable
+from inspect import cleandoc
+from textwrap import fill
 from typing import Any
 
 # A flag names its topic in `rich_help_panel`. Flags without one are listed under OTHER.
@@ -9,12 +11,12 @@ VERSION = "Target version"
 WORKERS = "Workers"
 DRAINS = "Drains"
 MAINTENANCE = "Maintenance"
+REPAIR = "Repair"
 WAIVERS = "Waivers"
 OTHER = "Options"
 CONNECTION = "Connection to the API server"
 NODES = "Access to the nodes"
 RARE = "Rarely needed flags of plan"
-REPAIR = "Flags of plan for a repair"
 # for hidden flags that have no effect or are always refused: no help lists them, and the shell does not complete them
 UNLISTED = "Unlisted"
 
@@ -25,24 +27,44 @@ _ORDER = (
     WORKERS,
     DRAINS,
     MAINTENANCE,
+    REPAIR,
     WAIVERS,
     OTHER,
     CONNECTION,
     NODES,
     RARE,
-    REPAIR,
 )
 _PYTHON_TYPE = re.compile(r" <(str|path|list\[\w+\])>$")
+# typer's notation, as in `[default: 0; 0<=x<=10000]`. The error for a value outside of it names the limits.
+_RANGE = re.compile(r"; [\d.<=]*x[<>=][\d.=]+(?=\]$)|  \[[\d.<=]*x[<>=][\d.=]+\]$")
+_FLAG_COLUMN = 30
+
+
+def write_text(text: str | None, formatter: Any) -> None:
+    """Write the description or the epilog of a command."""
+    if text:
+        formatter.write_paragraph()
+        with formatter.indentation():
+            formatter.write_text(_wrapped(cleandoc(text), formatter.width - formatter.current_indent))
 
 
 def write_flags(parameters: Iterable[Any], context: Any, formatter: Any) -> None:
     """Write one section for each topic. Hidden parameters are omitted."""
-    sections: dict[str, list[tuple[str, str]]] = {topic: [] for topic in _ORDER}
+    sections: dict[str, dict[str, str]] = {topic: {} for topic in _ORDER}
     for parameter in parameters:
         if record := parameter.get_help_record(context):
             topic = _ARGUMENTS if parameter.param_type_name == "argument" else parameter.rich_help_panel or OTHER
-            sections[topic].append((_PYTHON_TYPE.sub("", record[0]), record[1]))
+            sections[topic][_PYTHON_TYPE.sub("", record[0])] = _RANGE.sub("", record[1])
     for topic, rows in sections.items():
         if rows:
             with formatter.section(topic):
-                formatter.write_dl(rows)
+                width = formatter.width - formatter.current_indent - min(max(map(len, rows)), _FLAG_COLUMN) - 2
+                formatter.write_dl([(flag, _wrapped(text, width)) for flag, text in rows.items()], _FLAG_COLUMN)
+
+
+def _wrapped(text: str, width: int) -> str:
+    """Typer would break a flag at its hyphens, but it leaves a paragraph alone that begins with a backspace."""
+    return "\n\n".join(
+        paragraph if paragraph.startswith("\b") else f"\b\n{fill(paragraph, width, break_on_hyphens=False)}"
+        for paragraph in text.split("\n\n")
+    )

@@ -57,7 +57,7 @@ def parse(line):
         ("plan --exlude w1", "--exclude"),
         ("plan --ssh-password x", "options"),
         ("plan -o --to v1.35", "plan --help"),
-        ("plan --ssh-user", "options"),
+        ("plan --ssh-jump", "options"),
         ("plan --surge=maybe", "plan --help"),
         ("plan --no-trial=maybe", "upgrade-cp options"),
         ("status --cache-dir", "remove --cache-dir"),

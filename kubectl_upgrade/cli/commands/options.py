@@ -12,9 +12,9 @@ def options() -> None:
     """List the flags that `--help` leaves out. Every command that contacts a cluster accepts the connection flags."""
     context: Any = typer.Context(command("plan"))
     flags = [flag for flag in context.command.params if flag.param_type_name == "option"]
-    hidden = [flag for flag in flags if flag.hidden and flag.rich_help_panel != topics.UNLISTED]
-    for flag in hidden:
+    listed = [flag for flag in flags if flag.rich_help_panel in {topics.CONNECTION, topics.NODES, topics.RARE}]
+    for flag in listed:
         flag.hidden = False  # typer prints no help for hidden flags
     formatter = context.make_formatter()
-    topics.write_flags(hidden, context, formatter)
+    topics.write_flags(listed, context, formatter)
     typer.echo(formatter.getvalue(), nl=False)

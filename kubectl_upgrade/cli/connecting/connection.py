@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
     from kubectl_upgrade.world.ssh_options import SshOptions
 
-_EPILOG = "More flags, such as kubectl's connection flags and --ssh-user: `kubectl upgrade-cp options`."
+_EPILOG = "More flags, such as kubectl's connection flags and --ssh-jump: `kubectl upgrade-cp options`."
 _PROBE_SECONDS = 5.0
 # as in kubectl, -v prints the requests to the API server from this level on
 _REQUESTS_LEVEL = 6

@@ -47,7 +47,6 @@ class SshFlags:
             metavar="USER",
             help="Log in to nodes as this user.",
             rich_help_panel=topics.NODES,
-            hidden=True,
         ),
     ] = None
     ssh_become: Annotated[

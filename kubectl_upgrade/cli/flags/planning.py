@@ -85,8 +85,7 @@ WaiveUntil = Annotated[
         metavar="DATE",
         help="Expiry date of --no-drain, --force and each --waive that has none, such as 2027-01-31.",
         show_default=False,
-        rich_help_panel=topics.RARE,
-        hidden=True,
+        rich_help_panel=topics.WAIVERS,
     ),
 ]
 MayLose = Annotated[

@@ -23,7 +23,6 @@ class RepairFlags:
             "--repair",
             help="Diagnose the control plane over ssh, and plan its repair. Needs no API.",
             rich_help_panel=topics.REPAIR,
-            hidden=True,
         ),
     ] = False
     host: Annotated[
@@ -33,7 +32,6 @@ class RepairFlags:
             metavar="ADDRESS",
             help="With --repair: a node to start from; repeatable.",
             rich_help_panel=topics.REPAIR,
-            hidden=True,
         ),
     ] = None
     restore: Annotated[
@@ -43,7 +41,6 @@ class RepairFlags:
             metavar="BACKUP|PATH",
             help="With --repair: restore this backup, or a snapshot on a control plane.",
             rich_help_panel=topics.REPAIR,
-            hidden=True,
         ),
     ] = None
 
