@@ -72,8 +72,12 @@ def test_help_groups_commands_and_flags_by_topic() -> None:
         "Connection to the API server",
         "Access to the nodes",
         "Rarely needed flags of plan",
-        "Flags of plan for a repair",
     ]
+
+
+def test_the_help_of_plan_has_the_flags_that_its_messages_ask_for() -> None:
+    listed = re.findall(r"^  (--[\w-]+)", CliRunner().invoke(app, ["plan", "--help"]).stdout, re.MULTILINE)
+    assert {"--repair", "--ssh-user", "--waive-until"} <= set(listed)
 
 
 def test_the_examples_in_the_help_are_accepted(tmp_path, monkeypatch) -> None:
@@ -92,6 +96,7 @@ def test_help_names_every_flag_in_80_columns() -> None:
         out = CliRunner().invoke(app, [name, "--help"], env={"COLUMNS": "80"}).stdout
         assert max(map(len, out.splitlines())) <= 80
         assert not re.search(r"<(str|path|list\[)", out)  # Python's names of types
+        assert not re.search(r"x[<>]?=\d|x<=|\w-\n", out + options)  # ranges, and words that are broken at a hyphen
         for parameter in command(name).params:
             if getattr(parameter, "rich_help_panel", None) == UNLISTED:
                 continue
@@ -111,9 +116,6 @@ def test_help_names_every_flag_in_80_columns() -> None:
         ("plan --no-restart-once", True),
         ("plan --two-step", True),
         ("plan --no-trial", True),
-        ("plan --repair", True),
-        ("plan --host 192.0.2.11 --repair", True),
-        ("plan --restore /backup --repair", True),
         ("rollback --select w1", False),
     ],
 )
@@ -270,7 +272,15 @@ def test_rehearse_plans_and_applies_a_sample(rehearsed: tuple[Path, str]) -> Non
     assert len(load_unchecked(file.read_bytes(), str(file)).control_planes) == 3
     assert lines_with(message, "ended at v1.37.3", "removed")
     assert lines_with(message, "cp1, cp2, cp3", "/var/backups/upgrade-cp/RUN-v1.37.3", "Secret")
-    story = ("BLOCKS  disruption-budgets", "patch pdb ledger", "Upgrade of sample", "killed", "continuing run")
+    story = (
+        "BLOCKS  disruption-budgets",
+        "patch pdb ledger",
+        "Upgrade of sample",
+        "6 nodes are ready",
+        "killed",
+        "continuing run",
+    )
+    assert len(re.findall(r"ok  \d+ check", message)) == 1
     assert [message.count(part) for part in story] == [1] * len(story)
     assert sorted(story, key=message.index) == list(story)
     assert lines_with(message, "API servers", "cp1 v1.37.3", "cp3 v1.36.3")

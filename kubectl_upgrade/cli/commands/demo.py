@@ -14,14 +14,18 @@ from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.checks import CheckResult
+from kubectl_upgrade.checks import CHECKS, CheckResult
+from kubectl_upgrade.cli.commands.host_keys import failed_logins, report_logins
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.wrapping import columns_of
 from kubectl_upgrade.cli.views.plan_review import first_screen
+from kubectl_upgrade.cli.views.prepared_nodes import node_result, readiness, with_prepared_stages
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
+from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.review import DEPARTURES, review
 from kubectl_upgrade.simulation.api_paths import BUDGETS, Location
@@ -33,41 +37,43 @@ if TYPE_CHECKING:
     from kubectl_upgrade.simulation.cluster import ModelCluster
     from kubectl_upgrade.world import Clock
 
-FROM, TO = "v1.36.3", "v1.37.3"
+FROM = "v1.36.3"
 # as `--fault` takes it: the control planes have different versions at this point
 INTERRUPTION = "client-kill,node=cp2,action=kubeadm-node"
-# real seconds for reading the blocker, the review, and where the run was interrupted
-BLOCKER_SECONDS, REVIEW_SECONDS, INTERRUPTION_SECONDS = 6, 6, 3
+# real seconds for reading the review, and each of the shorter results
+REVIEW_SECONDS, RESULT_SECONDS = 6, 4
 
 _PDB = Location(BUDGETS, "payments", "ledger")
-_PLAN = f"$ kubectl upgrade-cp plan --to {TO} -o p.yaml"
+_PLAN = "$ kubectl upgrade-cp plan -o p.yaml"
 _APPLY = "$ kubectl upgrade-cp apply p.yaml"
 
 
 @dataclass(slots=True)
 class Demo:
-    """What the operator does before and between the applies."""
+    """What the operator does before and between the applies: the commands of the README."""
 
     model: ModelCluster
     paced: bool
     """wait for the reader on a terminal"""
-    findings: Sequence[CheckResult] = field(init=False, default=())
-    """those of the plan; the review has counted them, so `apply` does not print them"""
+    shown: Sequence[CheckResult] = field(init=False, default=())
+    """the plan's findings, and every pass: the demo counts the checks once, so `apply` prints only new findings"""
 
     async def plan_and_review(self) -> Plan:
         """Plan, fix the blocker, plan again and review. The plan's text goes to stdout, unless that is a terminal."""
         self._set_max_unavailable(0)
+        notify("\n$ kubectl upgrade-cp host-keys")
+        report_logins(await failed_logins(simulated_world(self.model)))
         notify(f"\n# 1. The checks find a problem before anything is changed.\n{_PLAN}")
-        checked = await check_upgrade(simulated_world(self.model), RequestedVersion.parse(TO))
-        print_check_results([result for result in checked.check_results if result.result in {"pass", "blocker"}])
-        await self._wait("the fix", BLOCKER_SECONDS)
+        checked = await check_upgrade(simulated_world(self.model), RequestedVersion())
+        print_check_results([_without_pods(result) for result in checked.check_results if result.result == "blocker"])
+        await self._wait("the fix", RESULT_SECONDS)
 
         notify("\n# 2. Fix it, plan again, and review the plan.")
         patch = self._set_max_unavailable(1)
         notify(f"$ kubectl -n {_PDB.namespace} patch pdb {_PDB.name} -p '{patch}'\n{_PLAN}")
-        checked = await check_upgrade(simulated_world(self.model), RequestedVersion.parse(TO))
+        checked = await check_upgrade(simulated_world(self.model), RequestedVersion())
         print_check_results([result for result in checked.check_results if result.result in {"pass", "blocker"}])
-        self.findings = [result for result in checked.check_results if result.finding is not None]
+        self.shown = [*checked.check_results, *(CheckResult(name, "pass") for name in CHECKS)]
         plan = plan_upgrade(checked)
         text = write(plan)
         if not sys.stdout.isatty():
@@ -77,10 +83,21 @@ class Demo:
         lines = first_screen(replace(review(plan, text.encode()), findings=[]), sys.stderr)
         summary = takewhile(lambda line: DEPARTURES not in line, lines)
         print("\n".join(filter(None, summary)), file=sys.stderr, flush=True)
-        await self._wait("apply", REVIEW_SECONDS)
-
-        notify(f"\n# 3. Apply the plan.\n{_APPLY}")
+        await self._wait("prepare", REVIEW_SECONDS)
         return plan
+
+    async def prepare(self, plan: Plan, show: Callable[..., AbstractContextManager[Watch]]) -> None:
+        """Prepare the nodes, show the result of a control plane node and a worker, and start `apply`."""
+        notify("\n# 3. Download and test the new version. This restarts nothing.\n$ kubectl upgrade-cp prepare p.yaml")
+        world = simulated_world(self.model)
+        with show(world.clock, with_prepared_stages(plan)) as watch:
+            preparation = Preparation(world=world, plan=plan, watch=watch, stop=Stop(command="prepare"))
+            await preparation.prepare()
+        for name in ("cp1", "w1"):
+            notify(node_result(plan, name, preparation.found[name]))
+        notify(readiness(replace(preparation, forecasts=[])))  # a simulated cluster has no scheduler for a forecast
+        await self._wait("apply", RESULT_SECONDS)
+        notify(f"\n# 4. Apply the plan.\n{_APPLY}")
 
     async def after_kill(self) -> None:
         """Show the state in which the killed `apply` has left the cluster, and start the next one."""
@@ -88,10 +105,10 @@ class Demo:
             f"{node.name} {node.static_pods['kube-apiserver'].image.rpartition(':')[2]}"
             for node in self.model.control_planes
         )
-        notify("\n# 4. The demo has killed `apply` in the middle of the upgrade.")
+        notify("\n# 5. The demo has killed `apply` in the middle of the upgrade.")
         notify(f"#    API servers: {', '.join(versions)}")
         notify("#    The same command continues the run.")
-        await self._wait("apply", INTERRUPTION_SECONDS)
+        await self._wait("apply", RESULT_SECONDS)
         notify(_APPLY)
 
     def _set_max_unavailable(self, pods: int) -> str:
@@ -104,6 +121,12 @@ class Demo:
         if self.paced and sys.stderr.isatty():
             _count_down(following, seconds)
         await asyncio.sleep(0)  # Ctrl-C takes effect here
+
+
+def _without_pods(result: CheckResult) -> CheckResult:
+    """The blocker without its list of pods, whose generated names would fill the first screen."""
+    finding = result.finding and replace(result.finding, message=result.finding.message.partition(": the drain")[0])
+    return replace(result, finding=finding)
 
 
 @contextmanager

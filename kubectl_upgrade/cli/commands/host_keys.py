@@ -29,7 +29,7 @@ def host_keys(*, connection: Connection) -> None:
     changed is never replaced. Exits 6 if any node is still unreachable afterwards.
     """
     world = connection.world()
-    failures = wait_for(world, _failed_logins(world))
+    failures = wait_for(world, failed_logins(world))
     unknown = [machine for machine, failure in failures.items() if UNKNOWN_HOST_KEY in failure.reason]
     if unknown and not sys.stdin.isatty():
         raise AccessError(
@@ -44,7 +44,12 @@ def host_keys(*, connection: Connection) -> None:
             notify(f"\n{machine.name} ({machine.address}), {number} of {len(unknown)}:")
             ask_about_host_key(connection.ssh_options(), machine)
         world = connection.world()
-        failures = wait_for(world, _failed_logins(world))
+        failures = wait_for(world, failed_logins(world))
+    report_logins(failures)
+
+
+def report_logins(failures: dict[Machine, Unknown]) -> None:
+    """Print the result of `failed_logins`. Raises AccessError if there is any."""
     for problem in login_problems({machine.name: failure for machine, failure in failures.items()}):
         notify(f"{some_of(problem.nodes)}: {problem.message}\n   -> {problem.fix}")
     for failure in failures.values():
@@ -58,7 +63,7 @@ def host_keys(*, connection: Connection) -> None:
     notify("Every node has a known host key and is reachable over ssh.")
 
 
-async def _failed_logins(world: World) -> dict[Machine, Unknown]:
+async def failed_logins(world: World) -> dict[Machine, Unknown]:
     """The nodes that are unreachable over ssh, with the reason. Nodes without an address are left to `check`."""
     await require_api(world)
     machines = [Machine(node.name, node.internal_ip) for node in await read_nodes(world.cluster) if node.internal_ip]

@@ -1,13 +1,13 @@
 """`prepare`: download packages and images and test the new version, days before the upgrade."""
 
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
-from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan, with_plan_command
+from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import (
@@ -22,13 +22,12 @@ from kubectl_upgrade.cli.terminal.output import (
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.waves.flags import Parallel, require_no_single_cluster, require_no_wave
 from kubectl_upgrade.model.errors import StepError, StoppedError, UsageError
-from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.text import some_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from kubectl_upgrade.operations.prepare import Preparation, Prepared
+    from kubectl_upgrade.operations.prepare import Preparation
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
 
@@ -72,16 +71,16 @@ def prepare(
 def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: ProgressForm, verbose: bool) -> None:
     """Prepare one cluster, and print the differences, the result for each node, and the forecast."""
     from kubectl_upgrade.cli.terminal.progress import show_progress
+    from kubectl_upgrade.cli.views.prepared_nodes import node_result, readiness, with_prepared_stages
     from kubectl_upgrade.differences.summary import differences_of
     from kubectl_upgrade.engine.handlers.forecast import require_safe_drains
     from kubectl_upgrade.engine.run_state.run import Stop
-    from kubectl_upgrade.operations.prepare import Preparation, stages_to_prepare
+    from kubectl_upgrade.operations.prepare import Preparation
     from kubectl_upgrade.report.differences import diff_lines, notes
 
     stop = Stop(command="prepare")
-    # the live display counts only the stages that run now, but JSON has the digest of the whole plan
-    hops = tuple(replace(hop, stages=tuple(stages_to_prepare(hop))) for hop in plan.hops[:1])
-    shown = plan if progress is ProgressForm.JSON else replace(plan, hops=hops)
+    # JSON has the digest of the whole plan
+    shown = plan if progress is ProgressForm.JSON else with_prepared_stages(plan)
     with show_progress(world.clock, shown, progress, verbose=verbose, brief=True, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
         with advising_on_new_plan(plan):
@@ -93,7 +92,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     for line in notes(differences):
         notify(line)
     for name, node in nodes.items():
-        notify(_result(plan, name, node))
+        notify(node_result(plan, name, node))
     for line in _forecast_lines(preparation):
         notify(line)
     if incidents := preparation.guard.incidents:
@@ -113,8 +112,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
     for forecast in preparation.forecasts:
         with advising_on_new_plan(plan):
             require_safe_drains(plan, forecast, "prepare")
-    ready = "the node is ready" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready"
-    notify(f"{ready} for {plan.hops[0].to if plan.hops else plan.cluster.to}{_skipped(preparation)}")
+    notify(readiness(preparation))
     _warn_of_broken_network(preparation)
 
 
@@ -124,15 +122,6 @@ def _warn_of_broken_network(preparation: Preparation) -> None:
             f"warning: repair the pod network on {some_of(preparation.disconnected)} first (see above); "
             "apply does not start if evicted pods would have no network"
         )
-
-
-def _skipped(preparation: Preparation) -> str:
-    """The end of the summary, if a trial or the forecast could not run."""
-    untested = [name for name, node in preparation.found.items() if Tag.NOT_TRIED.texts(node.tried)]
-    parts = [f"a trial on {some_of(untested)}"] if untested else []
-    if any(forecast.skipped for forecast in preparation.forecasts):
-        parts.append("the drain forecast")
-    return f"; warning: skipped {' and '.join(parts)} (see above)" if parts else ""
 
 
 async def _perform(preparation: Preparation) -> None:
@@ -145,14 +134,6 @@ async def _perform(preparation: Preparation) -> None:
         if note.startswith("warning: "):
             notify(note)
     await preparation.prepare()
-
-
-def _result(plan: Plan, name: str, node: Prepared) -> str:
-    if isinstance(node.error, StoppedError):
-        return f"stopped {name}"
-    if node.error is not None:
-        return f"FAILED  {name}: {node.error.message}\n        -> {with_plan_command(plan, node.error)}"
-    return "\n".join([f"ready   {name}", *(f"        {line}" for line in node.tried)])
 
 
 def _forecast_lines(preparation: Preparation) -> Iterator[str]:

@@ -144,7 +144,7 @@ def _next_commands(file: Path | None, plan: Plan | None) -> tuple[str, ...]:
     from kubectl_upgrade.planfile.plan import digest
 
     if plan is None:
-        return ("plan -o p.yaml   # for your own cluster",)
+        return "host-keys        # for your own cluster", "plan -o p.yaml"
     name = "PLAN" if file == STDIN else quote(str(file))
     return f"prepare {name}", f"apply {name} --digest {digest(plan)}"
 
@@ -179,7 +179,7 @@ def _write_report(model: ModelCluster, file: Path) -> None:
 async def _sample(
     model: ModelCluster, planned: list[Fault], show: Show, *, paced: bool, verbose: bool
 ) -> tuple[Plan, History]:
-    """Rehearse `plan`, `show` and `apply` on a sample cluster. Faults happen during `apply` only."""
+    """Rehearse `plan`, `show`, `prepare` and `apply` on a sample cluster. Faults happen during `apply` only."""
     from kubectl_upgrade.cli.commands.demo import INTERRUPTION, Demo, shortened_progress
     from kubectl_upgrade.cli.commands.faults import parse_faults
 
@@ -187,11 +187,10 @@ async def _sample(
     plan = await demo.plan_and_review()
     if not verbose:
         show = partial(shortened_progress, model, show)
+    await demo.prepare(plan, show)
     if planned:
-        return await _apply(model, plan, planned, show, shown=demo.findings)
-    return await _apply(
-        model, plan, parse_faults([INTERRUPTION]), show, shown=demo.findings, after_kill=demo.after_kill
-    )
+        return await _apply(model, plan, planned, show, shown=demo.shown)
+    return await _apply(model, plan, parse_faults([INTERRUPTION]), show, shown=demo.shown, after_kill=demo.after_kill)
 
 
 async def _announce_next_apply() -> None:
