@@ -14,7 +14,8 @@ typed = [f"kubernetes.client.{part}.{file.stem}" for part in ("api", "models") f
 
 program = Analysis(
     ["program.py"],
-    datas=collect_data_files("kubectl_upgrade"),
+    # One of the manual's samples is a Python file.
+    datas=collect_data_files("kubectl_upgrade") + collect_data_files("kubectl_upgrade", include_py_files=True, subdir="share/docs/samples"),
     # Commands are imported by name, which PyInstaller does not see.
     hiddenimports=collect_submodules("kubectl_upgrade"),
     # The licence of readline is the GPL.

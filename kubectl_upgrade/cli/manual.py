@@ -1,16 +1,30 @@
-"""The guides and the reference as text for a terminal. `guides/recovery/lost-quorum` names a section of a page."""
+"""The manual as text for a terminal. `guides/recovery/lost-quorum` names a section of a page."""
 
-import posixpath
+import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
 _PACKAGE = Path(__file__).parents[1]
-# The build copies the pages into the package (release/hatch_build.py). In a checkout, they are beside it.
-_DOCS = _PACKAGE / "docs" if (_PACKAGE / "docs").is_dir() else _PACKAGE.parent / "docs"
-_FILES = sorted((*_DOCS.glob("guides/*.md"), *_DOCS.glob("reference/*.md")))
-_PAGES = {f"{file.parent.name}/{file.stem}": file for file in _FILES}
+# The build copies the manual, and the files that it links to, into the package (release/hatch_build.py).
+_ROOT = _PACKAGE / "share" if (_PACKAGE / "share").is_dir() else _PACKAGE.parent
+_PATTERNS = (
+    *("docs/guides/*.md", "docs/reference/*.md", "docs/updating.md", "CHANGELOG.md", "SECURITY.md"),
+    *("CONTRIBUTING.md", "docs/internals/*.md"),
+)
+
+
+def _page_name(path: str) -> str:
+    return path.removeprefix("docs/").removesuffix(".md").lower()
+
+
+_PAGES = {
+    _page_name(file.relative_to(_ROOT).as_posix()): file
+    for pattern in _PATTERNS
+    for file in sorted(_ROOT.glob(pattern))
+}
 _BLOCK = re.compile(r"^```.*?^```|^[^\n]+(?:\n[^\n]+)*", re.MULTILINE | re.DOTALL)
+_HEADING = re.compile(r"(#+) (.+)")
 _LINK = re.compile(r"!?\[([^][]+)\]\(([^)]+)\)")
 
 
@@ -26,12 +40,33 @@ def definitions(page: str, section: str = "") -> dict[str, str]:
 
 
 def read(name: str) -> str:
-    """The text of a page or section, or "". The directory is optional, and the paths in stored plans work too."""
-    stem, _, section = re.sub(r"^(docs/)?(guides/|reference/)?|\.md", "", name).replace("#", "/").partition("/")
-    for page in _PAGES:
-        if posixpath.basename(page) == stem:
+    """The text of a page or section, or "". The directory is optional, and a path in the repository works too."""
+    stem, _, section = _without_directory(name).partition("/")
+    for page, file in _PAGES.items():
+        if file.stem.lower() == stem:
             return "\n\n".join(map(_as_text, _section(_blocks(page), section)))
     return ""
+
+
+def sections_about(name: str) -> list[str]:
+    """The sections whose headings contain the last part of a name that `read` does not know, the shortest first."""
+    wanted = re.sub(r"\W|s$", "", _without_directory(name).rpartition("/")[2])
+    sections = [
+        (page, _anchor(heading[2]))
+        for page in _PAGES
+        for block in _blocks(page)[1:]
+        if (heading := _HEADING.fullmatch(block))
+    ]
+    found = [section for section in sections if wanted and wanted in section[1].replace("-", "")]
+    return ["/".join(section) for section in sorted(found, key=lambda section: len(section[1]))]
+
+
+def _without_directory(name: str) -> str:
+    return re.sub(r"^(docs/)?(guides/|reference/|internals/)?|\.md", "", name.lower()).replace("#", "/")
+
+
+def _anchor(heading: str) -> str:
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
 
 
 def _blocks(page: str) -> list[str]:
@@ -43,10 +78,10 @@ def _section(blocks: list[str], anchor: str) -> Iterator[str]:
     """The blocks from this heading to the next one of the same or a higher level."""
     level = 0
     for block in blocks:
-        if heading := re.fullmatch(r"(#+) (.+)", block):
+        if heading := _HEADING.fullmatch(block):
             if len(heading[1]) <= level:
                 return
-            if not level and anchor in {"", re.sub(r"[^\w -]", "", heading[2]).lower().replace(" ", "-")}:
+            if not level and anchor in {"", _anchor(heading[2])}:
                 level = len(heading[1])
         if level:
             yield block
@@ -78,8 +113,8 @@ def _describe_link(page: str, link: re.Match[str]) -> str:
     if "://" in target:
         return f"{text} ({target})"
     file, _, section = target.partition("#")
-    path = posixpath.normpath(f"docs/{page}/../{file}") if file else page
-    name = path.removeprefix("docs/").removesuffix(".md")
-    if name not in _PAGES:
-        return f"{text} ({path} in the repository)"
-    return f"{text} (`explain {name}/{section}`)" if section else f"{text} (`explain {name}`)"
+    path = os.path.relpath(_PAGES[page].parent / file if file else _PAGES[page], _ROOT)
+    if (name := _page_name(path)) in _PAGES:
+        return f"{text} (`explain {name}/{section}`)" if section else f"{text} (`explain {name}`)"
+    installed = (_PACKAGE.parent if path.startswith(f"{_PACKAGE.name}/") else _ROOT) / path
+    return f"{text} ({installed})" if installed.exists() else f"{text} ({path} in the repository)"

@@ -12,7 +12,7 @@ from kubectl_upgrade.cli import manual
 ROOT = Path(__file__).parents[2]
 # These are made from the docstrings that users see: those of commands, checks, steps and fields.
 GENERATED_PAGES = ("commands", "checks", "steps", "plan-file")
-CITATION = re.compile(r"explain\s+((?:guides|reference)/[\w/-]+)")
+CITATION = re.compile(r"explain\s+((?:guides/|reference/|internals/|updating|security|changelog)[\w/-]*)")
 PATH = re.compile(r"(?<![\w/.-])(?:[\w/-]*docs/[\w/.-]+|[\w/-]+\.md\b)")
 
 

@@ -35,7 +35,7 @@ def test_no_page_loses_a_word_or_has_a_command_wrapped(explained):
 
 
 def test_every_link_to_another_page_can_be_followed():
-    linked = {name for page in PAGES for name in re.findall(r"\(`explain (\w+/\S+)`\)", manual.read(page))}
+    linked = {name for page in manual.titles() for name in re.findall(r"\(`explain ([\w/-]+)`\)", manual.read(page))}
     assert len(linked) > 100
     assert [name for name in sorted(linked) if not manual.read(name)] == []
 
@@ -60,16 +60,16 @@ def test_a_row_of_a_table_names_its_columns(explained):
     [
         ("troubleshooting", "guides/troubleshooting"),
         ("docs/guides/install.md#uninstall", "guides/install/uninstall"),
-        ("docs/machine-deployments.md", "guides/workers/machinedeployments"),
-        ("docs/guides/policy.md", "guides/policy/the-policy-file"),
+        ("SECURITY.md", "security"),
+        ("docs/updating.md#security-notices", "updating/security-notices"),
     ],
 )
-def test_short_names_and_the_paths_in_stored_plans_lead_to_the_page(explained, typed, name):
+def test_short_names_and_paths_lead_to_the_page(explained, typed, name):
     assert explained(typed) == explained(name)
 
 
 def test_no_two_pages_have_the_same_short_name():
-    assert len({page.partition("/")[2] for page in PAGES}) == len(PAGES)
+    assert len({page.rpartition("/")[2] for page in manual.titles()}) == len(manual.titles())
 
 
 def test_a_stage_is_not_hidden_by_a_page_of_its_name(explained):

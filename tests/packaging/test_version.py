@@ -21,6 +21,7 @@ from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from release.hatch_build import MANUAL
 from tests.cli.program import run_program
 from tests.support.operator import Operator
 
@@ -29,8 +30,7 @@ PACKAGE = "kubectl_upgrade"
 # all that a build needs
 FILES = (
     *("pyproject.toml", "README.md", "LICENSE", ".gitattributes", ".gitignore", "release/hatch_build.py"),
-    *(f"{PACKAGE}/__init__.py", f"{PACKAGE}/commit.py", "schemas/policy.v1.schema.json"),
-    *("docs/guides/install.md", "docs/reference/glossary.md"),
+    *(f"{PACKAGE}/__init__.py", f"{PACKAGE}/commit.py", *MANUAL),
 )
 
 
@@ -62,7 +62,7 @@ def ours(tmp_path):
     directory = tmp_path / "ours"
     for name in FILES:
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, directory / name)
+        (ROOT / name).copy(directory / name)
     (directory / PACKAGE / "COMMIT").write_text("$Format:%H$\n")
     commit_all(directory)
     return directory
