@@ -86,6 +86,9 @@ def test_every_explanation_fits_a_terminal(name: str, capsys: pytest.CaptureFixt
         ("guides/recover", "guides/recovery"),
         ("guides/recovery/no-such-section", "guides/recovery"),
         ("../README", "explain"),
+        ("docs/machine-deployments.md", "guides/workers/machinedeployments"),
+        ("guides/air-gap", "guides/packages/air-gapped-clusters"),
+        ("guides/take-over/if-the-plan-file-is-lost", "guides/troubleshooting/if-the-plan-file-is-lost"),
         ("prepareahead", "prepareAhead"),
     ],
 )

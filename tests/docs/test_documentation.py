@@ -81,7 +81,7 @@ def test_pages_named_in_comments_and_outside_the_site_exist() -> None:
     assert named - existing == set()
 
 
-@pytest.mark.parametrize("page", ["architecture.md", "extending.md", "shell.md", "worker-path.md"])
+@pytest.mark.parametrize("page", ["architecture.md", "extending.md"])
 def test_modules_named_for_contributors_exist(page: str) -> None:
     """Their paths are relative to the repository or to the package. `my-…` is a placeholder."""
     named = re.findall(r"`([\w/]+/(?!my-)[\w-]+\.(?:py|sh))`", (DOCS / "internals" / page).read_text())

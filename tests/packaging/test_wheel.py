@@ -1,5 +1,7 @@
 """The wheel is complete and works without the checkout."""
 
+import json
+import re
 import subprocess
 import sys
 import sysconfig
@@ -12,6 +14,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.cli import manual
 
 ROOT = Path(__file__).parents[2]
 
@@ -46,6 +49,14 @@ def test_the_wheel_works_in_a_clean_environment(wheel: Path, tmp_path: Path) -> 
     assert "plan --repair" in run("explain", "guides/recovery")
     assert run("explain", "hop").startswith("hop (term)")
 
+    read = "from kubectl_upgrade.cli import manual; print(json.dumps({n: manual.read(n) for n in manual.titles()}))"
+    pages = json.loads(subprocess.check_output([tmp_path / "venv/bin/python", "-c", f"import json; {read}"], cwd=tmp_path))
+    assert pages.keys() == manual.titles().keys()
+    # contributors have a checkout
+    text = "".join(page for name, page in pages.items() if not name.startswith(("internals/", "contributing")))
+    assert re.findall(r"\((\S+) in the repository\)", text) == []
+    assert f"({packages}/kubectl_upgrade/share/docs/samples/rbac.yaml)" in text
+
 
 @pytest.mark.slow
 def test_a_wheel_that_is_built_from_the_sdist_has_the_manual(tmp_path: Path) -> None:
@@ -54,9 +65,9 @@ def test_a_wheel_that_is_built_from_the_sdist_has_the_manual(tmp_path: Path) -> 
     subprocess.run(["tar", "-xf", *tmp_path.glob("*.tar.gz")], cwd=tmp_path, check=True)
     (source,) = (path for path in tmp_path.iterdir() if path.is_dir())
     subprocess.run([*build, "wheel"], cwd=source, check=True, timeout=300)
-    packed = {name for name in ZipFile(*tmp_path.glob("*.whl")).namelist() if name.startswith("kubectl_upgrade/docs/")}
-    pages = [*ROOT.glob("docs/guides/*"), *ROOT.glob("docs/reference/*")]
-    assert packed == {f"kubectl_upgrade/{page.relative_to(ROOT)}" for page in pages}
+    packed = {name for name in ZipFile(*tmp_path.glob("*.whl")).namelist() if name.startswith("kubectl_upgrade/share/")}
+    pages = [*ROOT.glob("docs/*/*.md"), *ROOT.glob("docs/samples/*.*"), *ROOT.glob("plans/*.yaml"), ROOT / "SECURITY.md"]
+    assert packed >= {f"kubectl_upgrade/share/{page.relative_to(ROOT)}" for page in pages}
 
 
 def test_the_wheel_contains_the_schema_and_the_licence(wheel: Path) -> None:

@@ -77,7 +77,9 @@ def _terms_named(name: str, others: Sequence[str]) -> list[Term]:
     if text := manual.read(name):
         return [Term(name, "page", text)]
     names = {*others, *manual.titles(), *(term.name for term in known)}
-    close = get_close_matches(name.lower().replace("_", "-"), names, n=3)
+    # A stored plan may cite a page that is now a section of another one.
+    sections = manual.sections_about(name) if "/" in name else []
+    close = sections[:3] or get_close_matches(name.lower().replace("_", "-"), names, n=3)
     meant = f"did you mean {' or '.join(close)}? " if close else ""
     raise UsageError(
         f"there is no check, step, stage, warning, field, term or page {name!r}",

@@ -68,7 +68,7 @@ class Limits:
     drain: bool | None = None
     """false: upgrade kubelets under running pods, which Kubernetes does not support; needs the waiver `drain`"""
     drain_timeout: Duration | None = None
-    """fixed timeout of each wait in the drain of one node"""
+    """time limit for the whole drain of one node"""
     on_drain_timeout: Literal["stop", "skip-node"] | None = None
     """when a drain times out: stop the run, or skip that worker"""
     drain_limit: Duration | None = None
@@ -141,4 +141,4 @@ class Policy(Limits):
     may_lose: tuple[WorkloadName, ...] | None = None
     """workloads and namespaces whose local data, and pods without a controller, may be lost; --may-lose adds to them"""
     waivers: tuple[PolicyWaiver, ...] = ()
-    """--waive adds to them, or replaces the one for the same check"""
+    """the checks whose findings are accepted; --waive adds to them, or replaces the one for the same check"""
