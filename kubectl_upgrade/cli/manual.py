@@ -49,7 +49,7 @@ def read(name: str) -> str:
 
 
 def sections_about(name: str) -> list[str]:
-    """The sections whose headings contain the last part of a name that `read` does not know, the shortest first."""
+    """The sections whose headings contain the last part of an unknown name: guides and close matches first."""
     wanted = re.sub(r"\W|s$", "", _without_directory(name).rpartition("/")[2])
     sections = [
         (page, _anchor(heading[2]))
@@ -58,7 +58,8 @@ def sections_about(name: str) -> list[str]:
         if (heading := _HEADING.fullmatch(block))
     ]
     found = [section for section in sections if wanted and wanted in section[1].replace("-", "")]
-    return ["/".join(section) for section in sorted(found, key=lambda section: len(section[1]))]
+    found.sort(key=lambda section: (not section[0].startswith("guides/"), len(section[1])))
+    return ["/".join(section) for section in found]
 
 
 def _without_directory(name: str) -> str:

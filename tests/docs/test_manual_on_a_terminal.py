@@ -52,7 +52,7 @@ def test_a_comment_in_an_example_is_not_a_heading(explained):
 
 
 def test_a_row_of_a_table_names_its_columns(explained):
-    assert "- Code: 70\n  Meaning: `diff` has a bug.\n  What to do: " in explained("reference/output/exit-codes")
+    assert "- Command: `validate`\n  Its question: " in explained("guides/production/kinds-of-dry-run")
 
 
 @pytest.mark.parametrize(

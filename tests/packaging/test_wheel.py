@@ -50,7 +50,9 @@ def test_the_wheel_works_in_a_clean_environment(wheel: Path, tmp_path: Path) -> 
     assert run("explain", "hop").startswith("hop (term)")
 
     read = "from kubectl_upgrade.cli import manual; print(json.dumps({n: manual.read(n) for n in manual.titles()}))"
-    pages = json.loads(subprocess.check_output([tmp_path / "venv/bin/python", "-c", f"import json; {read}"], cwd=tmp_path))
+    pages = json.loads(
+        subprocess.check_output([tmp_path / "venv/bin/python", "-c", f"import json; {read}"], cwd=tmp_path)
+    )
     assert pages.keys() == manual.titles().keys()
     # contributors have a checkout
     text = "".join(page for name, page in pages.items() if not name.startswith(("internals/", "contributing")))
@@ -66,7 +68,12 @@ def test_a_wheel_that_is_built_from_the_sdist_has_the_manual(tmp_path: Path) -> 
     (source,) = (path for path in tmp_path.iterdir() if path.is_dir())
     subprocess.run([*build, "wheel"], cwd=source, check=True, timeout=300)
     packed = {name for name in ZipFile(*tmp_path.glob("*.whl")).namelist() if name.startswith("kubectl_upgrade/share/")}
-    pages = [*ROOT.glob("docs/*/*.md"), *ROOT.glob("docs/samples/*.*"), *ROOT.glob("plans/*.yaml"), ROOT / "SECURITY.md"]
+    pages = [
+        *ROOT.glob("docs/*/*.md"),
+        *ROOT.glob("docs/samples/*.*"),
+        *ROOT.glob("plans/*.yaml"),
+        ROOT / "SECURITY.md",
+    ]
     assert packed >= {f"kubectl_upgrade/share/{page.relative_to(ROOT)}" for page in pages}
 
 
