@@ -18,7 +18,7 @@ _HEAD = """\
 A plan contains only these steps and the values in their `with`, never commands. `show --verbose PLAN` prints
 which steps run on each node, and with which arguments. `show --text PLAN` also prints the scripts. A step is undone by
 `abort`, by a later step of the plan, or by the step itself when it fails. *No* means that its effect remains, and a new
-plan continues from there. Plans of earlier releases can also contain [retired steps](compatibility.md#retired-steps).
+plan continues from there.
 
 | Step | Does | Can it be undone? |
 |---|---|---|

@@ -177,10 +177,6 @@ _ALL = (
 )
 CHECKS: dict[str, Check] = {check.name: check for check in _ALL}
 
-# Checks that earlier releases had, with the kubeadm preflight errors that their waivers ignored. Plans that waive these
-# checks stay valid.
-RETIRED: dict[str, tuple[str, ...]] = {}
-
 
 Result = Literal["pass", "unknown", "info", "warn", "waived", "blocker"]
 """`unknown`: some facts that the check needs could not be read, so that part was not checked"""

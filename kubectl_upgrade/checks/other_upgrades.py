@@ -6,7 +6,6 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, ans
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.names import (
     EMULATION_ANNOTATION,
-    ETCD_TAG_ANNOTATION,
     KUBEONE_LABELS,
     PREPARE_RUN_ID,
     RUN_LABEL,
@@ -15,6 +14,7 @@ from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.packages import Packages
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.system import System
+from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.package_families import DNF
 
 _MARKED = "is marked as being upgraded by {owner} (label {label})"

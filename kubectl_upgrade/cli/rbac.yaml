@@ -60,7 +60,7 @@ kind: Role
 metadata: {name: upgrade-cp, namespace: kube-system}
 rules:
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kubelet-config, kube-proxy, coredns, kube-root-ca.crt], verbs: [get]}
-# only for plans that edit kubeadm-config: replace-flags, emulate-version, and pin-etcd of earlier releases
+# only for plans that edit kubeadm-config: replace-flags and emulate-version
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config], verbs: [patch]}
 # only for plans that drop a removed feature gate from these
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kubelet-config, kube-proxy], verbs: [patch]}

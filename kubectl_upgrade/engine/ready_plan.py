@@ -18,6 +18,7 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError
 from kubectl_upgrade.planfile.plan import Plan, digest
+from kubectl_upgrade.planfile.retired import require_no_retired_steps
 from kubectl_upgrade.world import Fence, Journal, World
 
 
@@ -52,6 +53,7 @@ async def preflight(
     expired), AccessError, PreflightError or UsageError; in a campaign also AlreadyDoneError, OutageError, and a stop
     that needs an approval. `typed` is only for the advice in errors.
     """
+    require_no_retired_steps(plan)
     # The plan of an ended run must be refused below. As a new run, it could reboot every node a second time.
     await close_ended_run(world, plan.cluster.uid, unless_plan="" if take_over or campaign else digest(plan))
     if take_over:

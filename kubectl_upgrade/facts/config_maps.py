@@ -10,7 +10,7 @@ from typing import Any
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.add_ons import corefile_settings
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.facts.kubeadm_config import emulation, etcd_pin
+from kubectl_upgrade.facts.kubeadm_config import emulation
 from kubectl_upgrade.facts.kubelet_config import has_value
 from kubectl_upgrade.model.configuration import Settings
 from kubectl_upgrade.model.errors import NotFoundError
@@ -20,6 +20,7 @@ from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_valu
 from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.older_formats.marks import etcd_pin
 from kubectl_upgrade.world import Cluster, Json
 
 _PATH = "/api/v1/namespaces/kube-system/configmaps"

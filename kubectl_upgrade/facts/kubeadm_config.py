@@ -5,16 +5,16 @@ from dataclasses import replace
 from typing import Any, Literal
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.facts.kubeadm_config_edits import NONE, why_not_emulating
+from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating
 from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.etcd import EtcdPin
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, Emulation, KubeadmConfig, emulated_line
-from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
+from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.older_formats.marks import etcd_pin
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
@@ -44,15 +44,6 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
             f"reading ClusterConfiguration in the ConfigMap kube-system/kubeadm-config: {parse_failure(error)}",
             "kubeadm cannot use it for an upgrade either; correct it: kubectl -n kube-system edit cm kubeadm-config",
         ) from error
-
-
-def etcd_pin(config_map: Json) -> EtcdPin:
-    """Which run has set etcd's image tag, and what the tag was before."""
-    written = _annotation(config_map, ETCD_TAG_ANNOTATION)
-    if not written:
-        return EtcdPin()
-    short_run_id, set_to, before = (*written.split(), "", "", "")[:3]
-    return EtcdPin(short_run_id=short_run_id or "unknown", set_to=set_to, before=before or NONE)
 
 
 def emulation(config_map: Json) -> Emulation:

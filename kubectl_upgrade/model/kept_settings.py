@@ -31,9 +31,6 @@ ABSENT = "/absent"
 WORKLOADS = ("deployments/coredns", "daemonsets/kube-proxy")
 _ABSENT_WORKLOADS = {"dns": f"deployments/coredns{ABSENT}", "proxy": f"daemonsets/kube-proxy{ABSENT}"}
 
-# a resource of CoreDNS, for plans of earlier releases
-RESTORABLE = r"(limits|requests)\.(cpu|memory)=(none|[0-9]{1,12}(\.[0-9]{1,3})?([mkMGT]|[KMGT]i)?)"
-
 
 class Names(NamedTuple):
     """Names of settings on a node."""

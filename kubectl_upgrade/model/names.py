@@ -8,16 +8,11 @@ CORDON_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/cordoned-by"
 # value: run id and epoch. Set when another client takes over a run. It changes the Node, so that patches which the old
 # client has prepared fail with a conflict
 EPOCH_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/taken-over"
-# on the ConfigMap kubeadm-config; value: run id, the etcd image tag that the run set there, and the tag before. Set by
-# the same patch as the tag
-ETCD_TAG_ANNOTATION = "upgrade-cp/etcd-image-tag"
 # on the ConfigMap kubeadm-config; value: run id, the minor that control planes emulate, and since when
 EMULATION_ANNOTATION = "upgrade-cp/emulated-version"
 # value: run id. Set by the patch that changes the version of a MachineDeployment or a topology. It is a label, because
 # operating-system-manager recreates its bootstrap Secrets whenever an annotation of a MachineDeployment changes
 ROLLOUT_LABEL = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
-# what earlier releases set instead; value: run id and the version before
-ROLLOUT_ANNOTATION = "upgrade-cp.node-restriction.kubernetes.io/rolled-out-by"
 # on a Node until the run has finished it: what it ran and offered before the run changed it
 RECORD_ANNOTATION = "upgrade-cp/health-record"
 # The cordon, and the taints of autoscalers that want to remove a drained node. They say nothing about its health.

@@ -18,7 +18,6 @@ from kubectl_upgrade.planfile.expected import (
     Expected,
     Progress,
     changed_in_turn,
-    etcd_tags,
     expected_state,
     objects_restored,
 )
@@ -119,7 +118,7 @@ def _configuration(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Dri
         return
     if restored == "yes" and plan.replaced_objects is None:
         return  # a plan of an earlier release
-    yield from _cluster_configuration(plan, facts, progress)
+    yield from _cluster_configuration(plan, facts)
 
 
 def _compare_hashes(
@@ -129,15 +128,10 @@ def _compare_hashes(
         yield from _compare(f"{section}.{field.name}", getattr(planned, field.name), getattr(live, field.name))
 
 
-def _cluster_configuration(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Drift]:
-    """Compare the settings of the ClusterConfiguration that the plan records. The run itself may change etcd's tag."""
+def _cluster_configuration(plan: Plan, facts: Facts) -> Iterator[Drift]:
+    """Compare the settings of the ClusterConfiguration that the plan records."""
     planned, live = plan.cluster_configuration, facts.kubeadm_config
-    allowed_tags = etcd_tags(plan, progress)
-    if live.etcd_image_tag not in allowed_tags:
-        yield from _compare("clusterConfiguration.etcd_image_tag", allowed_tags[-1], live.etcd_image_tag)
-    skipped = {"etcd_image_tag"}
-    if plan.cluster.from_.minor < _DISABLED_SINCE:
-        skipped |= _DISABLED
+    skipped = _DISABLED if plan.cluster.from_.minor < _DISABLED_SINCE else ()
     for setting in (field.name for field in fields(planned)):
         if setting not in skipped:
             yield from _compare(f"clusterConfiguration.{setting}", getattr(planned, setting), getattr(live, setting))

@@ -9,12 +9,11 @@ from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
+from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.rules import etcd_after
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.steps.rollback import RestoreObjects
-from kubectl_upgrade.steps.targets import Target, WholeCluster
+from kubectl_upgrade.steps.targets import Target
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,22 +104,6 @@ def etcd_before_hop(plan: Plan, node: ControlPlane, hop: Hop) -> Version | None:
     return etcd_after(version, plan.cluster.from_, hop.from_)
 
 
-def etcd_tags(plan: Plan, progress: Progress) -> tuple[str, ...]:
-    """Values that etcd.local.imageTag may have now, oldest first. While members are upgraded, only the new tag is
-    allowed: with the old one, kubeadm would not upgrade the other members.
-    """
-    planned = now = plan.cluster_configuration.etcd_image_tag
-    if not progress.short_run_id:
-        return (now,)
-    for step_id, step in _changing(plan, WholeCluster()):
-        value = step.tag if isinstance(step, PinEtcd) else planned
-        if not _is_done(step_id, progress):
-            moved = isinstance(step, PinEtcd) or all(_is_done(move, progress) for move in _moves(plan, step_id.hop))
-            return (now, value) if moved else (now,)
-        now = value
-    return (now,)
-
-
 def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps", "yes"]:
     """Has the run restored kubeadm's objects from a backup?"""
     if not plan.is_rollback:
@@ -135,17 +118,6 @@ def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps",
 
 def _is_done(step_id: StepId, progress: Progress) -> bool:
     return str(step_id) in progress.steps_done or str(step_id.target_id) in progress.targets_done
-
-
-def _moves(plan: Plan, line: str) -> Iterator[StepId]:
-    """Steps of this hop that upgrade etcd members."""
-    for stage_target in stage_targets(plan):
-        if str(stage_target.hop.to) == line:
-            yield from (
-                stage_target.id_of(planned)
-                for planned in stage_target.stage.steps
-                if isinstance(planned.step, MoveEtcd)
-            )
 
 
 def _changing(plan: Plan, target: Target) -> Iterator[tuple[StepId, Step]]:

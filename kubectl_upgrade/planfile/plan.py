@@ -7,7 +7,7 @@ from datetime import date
 from itertools import takewhile
 from typing import Annotated, Any, Literal
 
-from kubectl_upgrade.checks import CHECKS, RETIRED, Result
+from kubectl_upgrade.checks import CHECKS, Result
 from kubectl_upgrade.documents.codec import decoder, encode, field_alias
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.inventory import (
@@ -295,7 +295,7 @@ class BaseWaiver:
 class Waiver(BaseWaiver):
     """Accepts the findings of one check, with a reason and an expiry date."""
 
-    check: Annotated[str, OneOf((*CHECKS, *RETIRED, DRAIN, TakePodBaseline.NAME))]
+    check: Annotated[str, OneOf((*CHECKS, DRAIN, TakePodBaseline.NAME))]
     control_planes: bool = False
     """for `drain`: it covers the control plane nodes"""
     pools: tuple[Slug, ...] = ()

@@ -21,7 +21,6 @@ from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply, KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint
 from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.renewal import Renewal
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import upgrades_in_one_restart
@@ -172,11 +171,6 @@ def _workarounds(stage: Stage) -> list[str]:
         lines.append(
             "These nodes skip a minor version whose kubeadm removes flags from kubeadm-flags.env. Newer kubelets do "
             f"not start with those flags, so {CleanKubeletFlags.NAME} removes them."
-        )
-    if stage.steps_of(MoveEtcd):
-        lines.append(
-            "This hop needs a newer etcd first. The installed kubeadm upgrades each member, using an image tag that is "
-            "set in its configuration temporarily."
         )
     if stage.steps_of(EmulateVersion):
         lines.append(

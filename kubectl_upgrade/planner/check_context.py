@@ -33,7 +33,6 @@ from kubectl_upgrade.steps.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.released import PinEtcd
 from kubectl_upgrade.steps.targets import Managed
 
 
@@ -206,7 +205,5 @@ def _etcd_tags(plan: Plan) -> Iterator[tuple[str, str]]:
     Validation ensures that every older member is upgraded to it.
     """
     for hop in plan.hops:
-        for stage in hop.stages:
-            tagged: tuple[PinEtcd | ReplaceEtcd, ...] = (*stage.steps_of(PinEtcd), *stage.steps_of(ReplaceEtcd))
-            for step in tagged:
-                yield hop.to.line.removeprefix("v"), step.tag
+        for step in hop.steps_of(ReplaceEtcd):
+            yield hop.to.line.removeprefix("v"), step.tag

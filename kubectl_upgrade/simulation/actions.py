@@ -11,7 +11,6 @@ from functools import cache
 
 from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.model.ended_work import ENDED_ON_REQUEST
-from kubectl_upgrade.model.kept_settings import RESTORABLE
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
@@ -20,7 +19,6 @@ from kubectl_upgrade.simulation import (
     backups,
     containerd,
     documents,
-    kept_settings,
     kubeadm,
     maintenance,
     one_restart,
@@ -190,13 +188,11 @@ ACTIONS: Mapping[str, tuple[Model, tuple[str, ...]]] = {
     "forecast-drains": (forecast_drains, (_VERSION,)),
     "install-containerd": (containerd.install_containerd, (_BARE,)),
     "install-updates": (maintenance.install_updates, ("security|all",)),
-    "keep-dns-resources": (kept_settings.keep_dns_resources, ()),
     "kubeadm-apply": (kubeadm.apply, (_VERSION, _PATCHES, _ERRORS)),
     "kubeadm-preflight": (kubeadm.preflight, (_VERSION, _ERRORS)),
     "kubeadm-node": (kubeadm.node, (_PATCHES, _ERRORS)),
     "kubelet-via-endpoint": (kubelet_via_endpoint, (r"[A-Za-z0-9][A-Za-z0-9.:-]{0,252}", r"[1-9][0-9]{0,4}")),
     "kubelet-via-own-apiserver": (kubelet_via_own_apiserver, ()),
-    "move-etcd": (kubeadm.move_etcd, (_VERSION, r"3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}", _PATCHES)),
     "prepare-kubelet": (kubeadm.prepare_kubelet, (_VERSION, _PATCHES, r"[a-z]+", _ERRORS)),
     "pull-images": (packages.pull_images, (_VERSION, _REPOSITORY, r"[A-Za-z0-9_.-]+", r"control-plane|worker")),
     "reboot-node": (maintenance.reboot_node, ("needed|always",)),
@@ -262,7 +258,6 @@ _OPTIONAL = {
     "fetch-containerd": r"sha256:[0-9a-f]{64}",
     **dict.fromkeys(("fetch-updates", "install-updates"), "except-containerd"),
     "pull-images": rf"(etcd|dns)-repository={_REPOSITORY}|dns-tag=[A-Za-z0-9_.-]+|(dns|proxy)=disabled",
-    "keep-dns-resources": RESTORABLE,
     "kubeadm-apply": rf"{_PINS}|preflight=done",
     "kubeadm-node": _PINS,
     "remove-backups": _REMOVED,

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 
-from kubectl_upgrade.simulation.action import Action
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
@@ -50,19 +49,3 @@ def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[st
     coredns = cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
     if coredns is not None:
         coredns["spec"]["template"]["spec"]["containers"][0]["resources"] = copy_json(resources)
-
-
-async def keep_dns_resources(action: Action, *resources: str) -> None:
-    """Set single resources, such as `limits.memory=1Gi`."""
-    async with action.phase("patch"):
-        await action.takes(1)
-        coredns = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-        there = coredns["spec"]["template"]["spec"]["containers"][0]["resources"] if coredns is not None else {}
-        kinds = {kind: dict(there.get(kind) or {}) for kind in ("limits", "requests")}
-        for name, _, value in (resource.partition("=") for resource in resources):
-            kind, _, what = name.partition(".")
-            kinds[kind][what] = value
-        give_dns_resources(
-            action.cluster,
-            {kind: {what: size for what, size in sizes.items() if size != "none"} for kind, sizes in kinds.items()},
-        )

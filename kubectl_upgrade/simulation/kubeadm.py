@@ -115,19 +115,6 @@ async def prepare_kubelet(action: Action, version: str, patches: str, family: st
         action.log(f"kubelet {target} and its settings are staged")
 
 
-async def move_etcd(action: Action, version: str, tag: str, patches: str) -> None:
-    """`kubeadm upgrade node phase control-plane` for the running version: replaces all manifests that have changed."""
-    node, target = action.node, Version.parse(version)
-    _require_version(node, target)
-    await wait_for_api(action)
-    await _static_pods(action, target, patches, _seconds_saved(()))
-    keep_manifests(node)
-    image = node.static_pods["etcd"].manifest_image
-    if etcd_version(image) < etcd_version(f"etcd:{tag}"):
-        raise ActionFailedError(FAILED, f"kubeadm has left etcd at {image}")
-    action.log(f"etcd is at {image.rpartition(':')[2]}")
-
-
 async def rewrite_manifests(action: Action, version: str, patches: str, *pins: str) -> None:
     """The same without etcd: the other components restart with the arguments that are now in kubeadm-config."""
     node, target = action.node, Version.parse(version)

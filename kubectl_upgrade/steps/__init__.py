@@ -14,9 +14,9 @@ from kubectl_upgrade.steps import (  # noqa: F401 - importing a module registers
     kubelet,
     maintenance,
     managed,
-    released,
     renewal,
     repository_key,
+    retired,
     rollback,
     run_label,
     try_pod,
@@ -27,6 +27,4 @@ from kubectl_upgrade.steps.base import REGISTERED, Step
 from kubectl_upgrade.steps.draining import drain  # noqa: F401 - the same
 
 STEPS: dict[str, type[Step]] = dict(sorted(REGISTERED.items()))
-# the steps that only plans of earlier releases contain
-RETIRED_STEPS = {name: step for name, step in STEPS.items() if step.__module__ == released.__name__}
-CURRENT_STEPS = {name: step for name, step in STEPS.items() if name not in RETIRED_STEPS}
+CURRENT_STEPS = {name: step for name, step in STEPS.items() if not issubclass(step, retired.RetiredStep)}

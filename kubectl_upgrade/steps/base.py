@@ -132,7 +132,6 @@ Pinned = Literal[
     "scheduler",
     "etcd",
     "manifests",
-    "etcdImageTag",
     "kubelet",
     "repository",
     "held",

@@ -46,8 +46,6 @@ class KubeadmUpgrade(Step):
     def kubeadm_effects(self, site: Site) -> Effects:
         """What both commands change."""
         yield from (*kubeadm.KUBELET_SETTINGS, kubeadm.KUBEADM_BACKUPS, kubeadm.SOCKET_ANNOTATION)
-        if not site.is_control_plane:
-            return
         if self.emulated == "none":
             yield from kubeadm.add_ons(site.configuration)
         shortens_grace = self.apiserver_grace_seconds < KUBELETS_GRACE
@@ -58,11 +56,6 @@ class KubeadmUpgrade(Step):
         else:
             yield from only("if the static pods are not up to date", *restart)
         yield from kubeadm.ETCD_ROLLBACK
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ConfiguresWorker(Step):
-    """A step in which kubeadm writes the configuration of a worker's kubelet from the cluster's ConfigMaps."""
 
 
 @step(
@@ -104,16 +97,14 @@ class KubeadmApply(KubeadmUpgrade):
 @step(
     "kubeadm upgrade node",
     work="kubeadm",
-    seconds=(36, 1),
+    seconds=36,
     restarts={"etcd", "control-plane"},
     software="other",
     requires=InstallKubeadm,
     changes={"apiserver", "controllerManager", "scheduler", "etcd", "manifests"},
 )
-class KubeadmNode(KubeadmUpgrade, ConfiguresWorker):
-    """Upgrade this node to the cluster's configuration: the kubelet's configuration, and on a control plane also the
-    static pods. `apiserverGraceSeconds`, `nudgeKubelet` and `emulated` apply only to control planes.
-    """
+class KubeadmNode(KubeadmUpgrade):
+    """Upgrade this control plane node to the cluster's configuration: its static pods and its kubelet's settings."""
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade("node", site.patches, self.ignore_preflight_errors)

@@ -17,7 +17,6 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
-from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import (
     CONFIRMATION,
     RESTART_KUBELET,
@@ -26,7 +25,7 @@ from kubectl_upgrade.steps.effects.restart import (
     kubelet_binary,
     kubelet_replacement,
 )
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, ignored_errors_argument
+from kubectl_upgrade.steps.kubeadm import ignored_errors_argument
 from kubectl_upgrade.steps.targets import NodeTarget
 
 _POD_INFRA = "pod-infra-container-image"
@@ -50,7 +49,7 @@ ENDPOINT_LIMIT = 600
     runs_before_turn=True,
     undo="the prepared files are deleted when the run ends",
 )
-class PrepareKubelet(ConfiguresWorker):
+class PrepareKubelet(Step):
     """Run `kubeadm upgrade node` on a copy of this worker's files. Stage the configuration that it generates, and the
     new kubelet binary, next to the current files. The current kubelet keeps using its own configuration, even if it
     restarts.
@@ -143,18 +142,15 @@ class CleanKubeletFlags(Step):
     changes={"kubelet", "held"},
 )
 class RestartKubelet(Step):
-    """Restart the kubelet and wait until it is healthy. Containers keep running; the new kubelet recreates the static
-    pods only if its minor version has changed. Up to 1.34, a restarted kubelet removes pods with readiness probes from
-    their Services until it has probed them again. Running drain-node first avoids that.
+    """Restart the kubelet of a control plane node and wait until it is healthy. Containers keep running; the new
+    kubelet recreates the static pods only if its minor version has changed. Up to 1.34, a restarted kubelet removes
+    pods with readiness probes from their Services until it has probed them again. Running drain-node first avoids that.
     """
 
     version: Version
 
     def effects(self, site: Site) -> Effects:
-        if site.is_control_plane:
-            yield from before_stop(site.configuration)
-        else:
-            yield from SANDBOX_IMAGE
+        yield from before_stop(site.configuration)
         yield from (command("systemctl daemon-reload"), RESTART_KUBELET)
         yield from only("for another minor version", command("systemctl {stop,start} kubelet"), STOP_OTHER_CONTAINERS)
         yield from only("if the new kubelet fails", *packages.reinstall_kubelet(site.packages))
@@ -163,8 +159,7 @@ class RestartKubelet(Step):
         return Action("restart-kubelet", (str(self.version), target.packages), 900)
 
 
-# This step and the next restart the kubelet, but their actions wait for it themselves. Declaring the restart would
-# require a wait-node after each of them, and so invalidate released plans.
+# This step and the next restart the kubelet, but their actions wait for it themselves.
 @step(
     "point the kubelet at the control plane endpoint",
     work="housekeeping",

@@ -5,9 +5,10 @@ from collections.abc import Callable
 from kubectl_upgrade.facts.admission import outcome_of
 from kubectl_upgrade.facts.machines.objects import annotations_of, is_paused, rolled_out_by, rollout_patch, spec_version
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
+from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.steps.targets import Managed
@@ -106,13 +107,13 @@ def is_ours(raw: Json, short_run_id: str) -> bool:
 
 
 async def forget(context: StepContext) -> bool:
-    """Remove this run's label, or the annotation of an earlier release, and return whether it was present."""
+    """Remove this run's mark, and return whether it was present."""
 
     def without(raw: Json) -> Json | None:
         if not is_ours(raw, context.short_run_id):
             return None
-        earlier = {"annotations": {ROLLOUT_ANNOTATION: None}} if ROLLOUT_ANNOTATION in annotations_of(raw) else {}
-        return {"metadata": {"labels": {ROLLOUT_LABEL: None}, **earlier}}
+        annotation = {"annotations": {ROLLOUT_ANNOTATION: None}} if ROLLOUT_ANNOTATION in annotations_of(raw) else {}
+        return {"metadata": {"labels": {ROLLOUT_LABEL: None}, **annotation}}
 
     return await change(context, without)
 

@@ -32,7 +32,6 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.world import FactOutput, Machine, World
 from tests.support import golden
 from tests.support.sample_facts import waivers
@@ -259,4 +258,4 @@ async def test_an_old_etcd_does_not_block_when_the_plan_can_move_it() -> None:
 async def test_a_plan_moves_etcd_unless_the_check_is_waived(waived: tuple[str, ...], *, moves: bool) -> None:
     world = simulated_world(sample(3, 0, "v1.33.4", pods_per_worker=0))
     plan = plan_upgrade(await check_upgrade(world, TO_1_34, Options(waivers=waivers(*waived))))
-    assert any(stage.steps_of(MoveEtcd, ReplaceEtcd) for hop in plan.hops for stage in hop.stages) is moves
+    assert any(stage.steps_of(ReplaceEtcd) for hop in plan.hops for stage in hop.stages) is moves

@@ -1,21 +1,17 @@
 """Plans by released versions are valid, keep their digest, and can be applied."""
 
 import json
-from dataclasses import replace
 from datetime import date
 
 import pytest
 from typer.testing import CliRunner
 
-from kubectl_upgrade.checks import RETIRED
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
 from kubectl_upgrade.repair.schema import validate_any
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from tests.compatibility.samples import RELEASES
-from tests.support import golden
 
 PLANS = {
     f"{release.name}/{file}": (release / file, expected)
@@ -72,12 +68,3 @@ def test_released_repair_plans_are_valid_and_keep_their_digests():
     }
     assert expected
     assert {file: digest(validate_any(file.read_bytes(), str(file))) for file in expected} == expected
-
-
-def test_a_waiver_of_a_removed_check_stays_valid(monkeypatch):
-    file, _ = PLANS["5705a85/plans/with-a-waiver.yaml"]
-    plan = validate(file.read_bytes(), str(file))
-    plan = replace(plan, waivers=tuple(replace(waiver, check="gone") for waiver in plan.waivers))
-    golden.check([problem.message for problem in check(plan)], "SystemVerification")
-    monkeypatch.setitem(RETIRED, "gone", ("SystemVerification",))
-    assert check(plan) == []

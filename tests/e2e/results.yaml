@@ -172,8 +172,6 @@ runs:
   regulated:
   - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
   - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
-  released_plans:
-  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:13:20Z', seconds: 990, cluster: 349de49c, beside: single_control_plane workers}
   renewal:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
   repair:

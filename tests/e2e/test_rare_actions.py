@@ -1,22 +1,16 @@
 """Runs the actions that no default plan has, on one node. With `COLLECT_TRACES`, this yields their recordings."""
 
 import json
-from dataclasses import replace
 
 import pytest
 import yaml
 
-from kubectl_upgrade.planfile.plan import Stage, planned_steps
-from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.steps.released import KeepDnsResources
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.support.disturbed_maintenance import MOUNTED
 from tests.e2e.support.disturbed_upgrade import assert_clean, packages
 from tests.e2e.support.nodes import kubelet_versions
 from tests.e2e.support.operator import FROM, TO, WAIVER, Operator
 from tests.lab.maintenance import FIRMWARE, NEW, booting_again, offer_updates
-from tests.support.etcd_stages import with_etcd_patch, with_move_etcd
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
@@ -28,7 +22,6 @@ SCENARIO = {
     "versions": "v1.36 to v1.37",
 }
 
-COREDNS = "/apis/apps/v1/namespaces/kube-system/deployments/coredns"
 BACKUPS = "ls /var/backups/upgrade-cp"
 
 
@@ -41,14 +34,6 @@ def operator(tmp_path_factory):
 def version(lab):
     reported = json.loads(lab.run("cp1", "curl -sk --noproxy '*' https://127.0.0.1:6443/version").out)
     return reported["gitVersion"], int(reported["emulationMinor"])
-
-
-def with_released_steps(plan):
-    """Let kubeadm upgrade etcd, and set a resource of CoreDNS at the end, as plans of earlier releases do."""
-    (hop,) = (plan := with_move_etcd(with_etcd_patch(plan))).hops
-    resources = planned_steps(KeepDnsResources(resources=("limits.memory=300Mi",)))
-    stages = (*hop.stages, Stage(stage="dns-resources", targets=("cp1",), steps=resources))
-    return replace(plan, hops=(replace(hop, stages=stages),))
 
 
 def test_updates_and_one_reboot_from_a_directory_of_plans(operator, tmp_path):
@@ -67,11 +52,10 @@ def test_updates_and_one_reboot_from_a_directory_of_plans(operator, tmp_path):
     lab.wait_settled()
 
 
-def test_two_steps_by_kubeadm_with_released_steps(operator, tmp_path):
+def test_two_steps_by_kubeadm(operator, tmp_path):
     lab = operator.lab
     old, new = lab.spec.versions
     plan = operator.plan(tmp_path / "p.yaml", "--two-step", "--no-restart-once", *WAIVER)
-    plan.write_text(write(with_released_steps(load_checked(plan.read_bytes(), str(plan)))))
 
     operator.run("apply", str(plan), "--yes", code=8)
     assert version(lab) == (TO, old.minor)
@@ -81,8 +65,6 @@ def test_two_steps_by_kubeadm_with_released_steps(operator, tmp_path):
     assert lab.run("cp1", "pgrep -x etcd").out == etcd, "etcd was restarted"
     operator.run("apply", str(plan), "--yes")
     assert version(lab) == (TO, new.minor)
-    (coredns,) = lab.api.get(COREDNS)["spec"]["template"]["spec"]["containers"]
-    assert coredns["resources"]["limits"]["memory"] == "300Mi"
 
     assert_clean(lab)
 

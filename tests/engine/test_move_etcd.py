@@ -1,6 +1,4 @@
-"""Moves etcd members below the next minor's minimum to a newer patch before the upgrade: by replace-etcd, or, in plans
-of earlier releases, by kubeadm with a temporary image tag.
-"""
+"""Moves etcd members below the next minor's minimum to a newer patch before the upgrade."""
 
 import re
 from dataclasses import replace
@@ -13,7 +11,7 @@ from kubectl_upgrade.facts.hosts.manifests import manifests
 from kubectl_upgrade.facts.kubeadm_config import PATH
 from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError
-from kubectl_upgrade.model.names import ETCD_TAG_ANNOTATION, LOCK_PATH
+from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
@@ -26,19 +24,13 @@ from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
-from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd
 from kubectl_upgrade.world import Json
 from tests.support import golden
-from tests.support.etcd_stages import with_move_etcd
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins
 
 TO = "v1.34.4"
-STAGES = ("pin-etcd", "etcd-members", "unpin-etcd", "first-control-plane")
-# the action that moves a member in each of the two ways
-ONE_RESTART, BY_KUBEADM = "replace-etcd", "move-etcd"
-EITHER_WAY = pytest.mark.parametrize("way", [ONE_RESTART, BY_KUBEADM])
-# the last stage of the move
-MOVED = {ONE_RESTART: "etcd-members", BY_KUBEADM: "unpin-etcd"}
+ACTION, STAGE = "replace-etcd", "etcd-members"
+MOMENTS = ("cp1/mark-node", "cp1/replace-etcd", "cp1/wait-control-plane", "cp1/wait-etcd", "cp3/replace-etcd")
 
 
 def _model(control_planes: int = 3) -> ModelCluster:
@@ -46,11 +38,10 @@ def _model(control_planes: int = 3) -> ModelCluster:
     return sample(control_planes, 1, "v1.33.4", pods_per_worker=1)
 
 
-async def _planned(operator: Operator, way: str = ONE_RESTART) -> Plan:
+async def _planned(operator: Operator) -> Plan:
     """Write the plan and read it again, as happens between `plan` and `apply`."""
-    options = Options(availability_probe=False, one_restart=way == ONE_RESTART)
-    plan = await operator.plan(TO, options)
-    return load_checked(write(plan if way == ONE_RESTART else with_move_etcd(plan)).encode(), "p.yaml")
+    plan = await operator.plan(TO, Options(availability_probe=False))
+    return load_checked(write(plan).encode(), "p.yaml")
 
 
 async def _config_map(model: ModelCluster) -> Json:
@@ -73,40 +64,6 @@ def _nodes_with(model: ModelCluster, action: str) -> list[str]:
 
 
 @pytest.mark.slow
-async def test_every_member_moves_before_kubeadm_of_the_next_minor_comes() -> None:
-    model = _model()
-    operator = Operator(model)
-    seen: dict[str, tuple[list[str], str]] = {}
-
-    def note(event: Event) -> None:
-        if isinstance(event, StageBegins):
-            seen[event.stage] = (_etcd(model), model.configuration.etcd_tag)
-
-    operator.on_event = note
-    plan = await _planned(operator, BY_KUBEADM)
-    before = (await _config_map(model))["data"]["ClusterConfiguration"]
-    await operator.apply(plan)
-    after = (await _config_map(model))["data"]["ClusterConfiguration"]
-    assert after == before.replace("v1.33.4", TO)
-    assert await _pin(model) == ("none", "")
-    old, moved = ["3.5.24-0"] * 3, ["3.5.32-0"] * 3
-    assert [seen[stage] for stage in STAGES] == [
-        (old, "none"),
-        (old, "3.5.32-0"),
-        (moved, "3.5.32-0"),
-        (moved, "none"),
-    ]
-    assert _etcd(model) == ["3.6.5-0"] * 3
-    assert model.stopped_together == []
-    assert _nodes_with(model, "move-etcd") == ["cp1", "cp2", "cp3"]
-    # each member is waited for before the next one moves
-    waited = [str(e.id) for e in operator.events if isinstance(e, StepEnds) and "/etcd-members/" in str(e.id)]
-    moving = ("mark-node", "kubelet-via-endpoint", "move-etcd", "kubelet-via-own-apiserver")
-    order = (*moving, "wait-control-plane", "wait-etcd", "unmark-node")
-    assert waited == [f"{TO}/etcd-members/{node}/{step}" for node in ("cp1", "cp2", "cp3") for step in order]
-
-
-@pytest.mark.slow
 async def test_every_member_is_replaced_before_the_next_minor_comes() -> None:
     model = _model()
     operator = Operator(model)
@@ -121,12 +78,11 @@ async def test_every_member_is_replaced_before_the_next_minor_comes() -> None:
     operator.on_event = note
     await operator.apply(await _planned(operator))
     assert tags == {"none"}, "kubeadm's configuration stays as it is"
-    assert not {"pin-etcd", "unpin-etcd"} & set(seen)
     assert seen["etcd-members"] == ["3.5.24-0"] * 3
     assert seen["first-control-plane"] == ["3.5.32-0"] * 3
     assert _etcd(model) == ["3.6.5-0"] * 3
     assert model.stopped_together == []
-    assert _nodes_with(model, ONE_RESTART) == ["cp1", "cp2", "cp3"]
+    assert _nodes_with(model, ACTION) == ["cp1", "cp2", "cp3"]
     # each member is waited for before the next one is replaced
     waited = [str(e.id) for e in operator.events if isinstance(e, StepEnds) and "/etcd-members/" in str(e.id)]
     order = ("mark-node", "replace-etcd", "wait-control-plane", "wait-etcd", "unmark-node")
@@ -134,12 +90,11 @@ async def test_every_member_is_replaced_before_the_next_minor_comes() -> None:
 
 
 @pytest.mark.slow
-@EITHER_WAY
-async def test_a_single_control_plane_moves_too(way: str) -> None:
+async def test_a_single_control_plane_moves_too() -> None:
     model = _model(1)
     operator = Operator(model)
-    await operator.apply(await _planned(operator, way))
-    assert _nodes_with(model, way) == ["cp1"]
+    await operator.apply(await _planned(operator))
+    assert _nodes_with(model, ACTION) == ["cp1"]
     assert _etcd(model) == ["3.6.5-0"]
 
 
@@ -150,11 +105,7 @@ async def test_an_image_that_one_node_cannot_pull_is_not_chosen() -> None:
     second_best = await operator.plan(TO)
     model.nodes["cp3"].lacks.add("3.5.26-0")
     none = await operator.plan(TO)
-    moves = [
-        step
-        for stage in second_best.hops[0].stages
-        for step in stage.steps_of(PullEtcd, PinEtcd, MoveEtcd, ReplaceEtcd)
-    ]
+    moves = [step for stage in second_best.hops[0].stages for step in stage.steps_of(PullEtcd, ReplaceEtcd)]
     assert {step.tag for step in moves} == {"3.5.26-0"}
     assert not [stage for stage in none.hops[0].stages if "etcd" in stage.stage]
     blocker = next(entry for entry in none.preflight if entry.check == "etcd-minimum")
@@ -171,7 +122,7 @@ async def test_a_member_is_replaced_beside_a_manifest_that_was_changed_by_hand(*
     operator = Operator(model, limits=Limits(pause_after="etcd-members"))
     with pytest.raises(StoppedError):
         await operator.apply(await operator.plan(TO, Options(availability_probe=False, one_restart=one_restart)))
-    assert _nodes_with(model, ONE_RESTART) == ["cp1", "cp2", "cp3"]
+    assert _nodes_with(model, ACTION) == ["cp1", "cp2", "cp3"]
     assert _etcd(model) == ["3.5.32-0"] * 3
     assert model.nodes["cp2"].static_pods["kube-apiserver"].by_hand == by_hand
 
@@ -203,11 +154,10 @@ async def test_a_plan_without_these_steps_is_blocked() -> None:
 
 
 @pytest.mark.slow
-@EITHER_WAY
-async def test_a_registry_that_does_not_answer_stops_the_run_before_any_change(way: str) -> None:
+async def test_a_registry_that_does_not_answer_stops_the_run_before_any_change() -> None:
     model = _model()
     operator = Operator(model)
-    plan = await _planned(operator, way)
+    plan = await _planned(operator)
     when_stage_begins(operator, "prepare-etcd", lambda: setattr(model, "registry_up", False))
     with pytest.raises(StepError, match="connection refused"):
         await operator.apply(plan)
@@ -218,36 +168,24 @@ async def test_a_registry_that_does_not_answer_stops_the_run_before_any_change(w
     assert _etcd(model) == ["3.6.5-0"] * 3
 
 
-def _moments() -> list[tuple[str, str]]:
-    """The way, and a step in it."""
-    replaces = ("cp1/mark-node", "cp1/replace-etcd", "cp1/wait-control-plane", "cp1/wait-etcd", "cp3/replace-etcd")
-    moves = ("cp1/mark-node", "cp1/move-etcd", "cp1/kubelet-via-own-apiserver", "cp1/wait-etcd", "cp3/move-etcd")
-    return [
-        *((ONE_RESTART, f"etcd-members/{step}") for step in replaces),
-        (BY_KUBEADM, "pin-etcd/cluster/pin-etcd"),
-        *((BY_KUBEADM, f"etcd-members/{step}") for step in moves),
-        (BY_KUBEADM, "unpin-etcd/cluster/unpin-etcd"),
-    ]
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("state", [pytest.param("kept", marks=pytest.mark.slow), "elsewhere"])
 @pytest.mark.parametrize("event", [pytest.param("step-begins", marks=pytest.mark.slow), "step-done"])
-@pytest.mark.parametrize(("way", "moment"), _moments())
-async def test_a_client_killed_at_any_of_these_steps_can_go_on(way: str, moment: str, event: str, state: str) -> None:
+@pytest.mark.parametrize("moment", MOMENTS)
+async def test_a_client_killed_at_any_of_these_steps_can_go_on(moment: str, event: str, state: str) -> None:
     model = _model()
     folder = Folder(0)
     operator = Operator(model, folder)
-    at = f"{event} {TO}/{moment}"
+    at = f"{event} {TO}/{STAGE}/{moment}"
     model.faults.add(Fault(kind="client-kill", call="journal.append", path=at))
 
-    plan = await _planned(operator, way)
+    plan = await _planned(operator)
     with pytest.raises(ClientKilled):
         await operator.apply(plan)
-    await _go_on(operator, plan, state, MOVED[way])
+    await _go_on(operator, plan, state, STAGE)
     assert await _pin(model) == ("none", "")
     assert _etcd(model) == ["3.5.32-0"] * 3
-    assert _nodes_with(model, way) == ["cp1", "cp2", "cp3"]
+    assert _nodes_with(model, ACTION) == ["cp1", "cp2", "cp3"]
     assert model.stopped_together == []
     assert not any(node.kept_server or node.kubelet.via_endpoint for node in model.control_planes)
 
@@ -265,10 +203,10 @@ async def test_a_node_that_reboots_while_its_member_is_replaced_first_starts_the
     model = _model()
     model.traces_facts = True
     operator = Operator(model, limits=Limits(pause_after="etcd-members"))
-    model.faults.add(Fault(kind="node-reboot", node="cp2", action=ONE_RESTART, phase="restart"))
+    model.faults.add(Fault(kind="node-reboot", node="cp2", action=ACTION, phase="restart"))
     with pytest.raises(StoppedError):
         await operator.apply(await _planned(operator))
-    cut_off, again = (record for record in model.trace if (record.node, record.action) == ("cp2", ONE_RESTART))
+    cut_off, again = (record for record in model.trace if (record.node, record.action) == ("cp2", ACTION))
     assert (cut_off.exit_code, again.exit_code) == (None, 0)
     assert manifests(again.before["manifests"]).images["etcd"].endswith(":3.5.24-0")
     assert _etcd(model) == ["3.5.32-0"] * 3
@@ -276,50 +214,29 @@ async def test_a_node_that_reboots_while_its_member_is_replaced_first_starts_the
 
 
 @pytest.mark.slow
-@EITHER_WAY
-async def test_a_run_goes_on_without_its_journal_after_the_members_have_moved(way: str) -> None:
+async def test_a_run_goes_on_without_its_journal_after_the_members_have_moved() -> None:
     model = _model()
-    operator = Operator(model, Folder(0), limits=Limits(pause_after=MOVED[way]))
-    plan = await _planned(operator, way)
+    operator = Operator(model, Folder(0), limits=Limits(pause_after=STAGE))
+    plan = await _planned(operator)
     with pytest.raises(StoppedError):
         await operator.apply(plan)
     run = next(node.fence.run for node in model.control_planes if node.fence)
     await Operator(model, Folder(1)).apply(plan, take_over=run)
     assert await _pin(model) == ("none", "")
     assert _etcd(model) == ["3.6.5-0"] * 3
-    assert _nodes_with(model, way) == ["cp1", "cp2", "cp3"]
+    assert _nodes_with(model, ACTION) == ["cp1", "cp2", "cp3"]
     assert all((node.fence, node.units) == (None, {}) for node in model.nodes.values())
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stage", ["pin-etcd", "etcd-members"])
-async def test_an_abort_restores_the_tag_and_leaves_members_as_they_are(stage: str) -> None:
-    model = _model()
-    operator = Operator(model)
-    plan = await _planned(operator, BY_KUBEADM)
-    text = (await _config_map(model))["data"]["ClusterConfiguration"]
-    operator.limits = Limits(pause_after=stage)
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    tag, written = await _pin(model)
-    assert (tag, written.partition(" ")[2]) == ("3.5.32-0", "3.5.32-0 none")
-    printed = await operator.abort()
-    assert (await _config_map(model))["data"]["ClusterConfiguration"] == text
-    assert await _pin(model) == ("none", "")
-    assert _etcd(model) == ["3.5.24-0" if stage == "pin-etcd" else "3.5.32-0"] * 3
-    golden.check(printed, "etcd.local.imageTag")
-
-
-@pytest.mark.slow
-@EITHER_WAY
-async def test_a_new_plan_after_an_abort_has_nothing_left_to_move(way: str) -> None:
+async def test_a_new_plan_after_an_abort_has_nothing_left_to_move() -> None:
     model = _model()
     operator = Operator(model)
     operator.limits = Limits(pause_after="etcd-members")
     with pytest.raises(StoppedError):
-        await operator.apply(await _planned(operator, way))
+        await operator.apply(await _planned(operator))
     await operator.abort()
-    again = await _planned(operator, way)
+    again = await _planned(operator)
     assert not [stage for stage in again.hops[0].stages if stage.stage == "etcd-members"]
     found = {entry.check for entry in again.preflight}
     assert "manifests-as-rendered" not in found, "a newer etcd is no difference"
@@ -335,53 +252,17 @@ async def _set_tag(model: ModelCluster, tag: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("way", "pause"),
-    [
-        *((ONE_RESTART, stage) for stage in ("backup", "etcd-members")),
-        *((BY_KUBEADM, stage) for stage in ("backup", "pin-etcd", "etcd-members", "unpin-etcd")),
-    ],
-)
-async def test_a_tag_changed_by_somebody_else_is_drift(way: str, pause: str) -> None:
+@pytest.mark.parametrize("pause", ["backup", STAGE])
+async def test_a_tag_changed_by_somebody_else_is_drift(pause: str) -> None:
     model = _model()
     operator = Operator(model)
-    plan = await _planned(operator, way)
+    plan = await _planned(operator)
     operator.limits = Limits(pause_after=pause)
     with pytest.raises(StoppedError):
         await operator.apply(plan)
     await _set_tag(model, "3.5.31-0")
     with pytest.raises(PlanError, match=r"clusterConfiguration\.etcdImageTag: was \S+, is 3\.5\.31-0"):
         await operator.apply(plan)
-
-
-@pytest.mark.slow
-async def test_restoring_the_tag_before_all_members_have_moved_is_drift() -> None:
-    """With the old tag kubeadm would back up etcd and leave its version as it is, again and again."""
-    model = _model()
-    operator = Operator(model)
-    plan = await _planned(operator, BY_KUBEADM)
-    operator.limits = Limits(pause_after="pin-etcd")
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    await _set_tag(model, "none")
-    with golden.raises(PlanError, "clusterConfiguration.etcdImageTag", "3.5.32-0"):
-        await operator.apply(plan)
-    await _set_tag(model, "3.5.32-0")
-    operator.limits = Limits(pause_after="etcd-members")
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    assert _etcd(model) == ["3.5.32-0"] * 3
-
-
-async def test_a_tag_that_somebody_has_restored_is_accepted() -> None:
-    """The error message suggests this edit. Afterwards only our annotation is left to remove."""
-    model = _model()
-    operator = Operator(model, limits=Limits(pause_after="unpin-etcd"))
-    plan = await _planned(operator, BY_KUBEADM)
-    _edit_once(operator, "unpin-etcd", "none")
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    assert await _pin(model) == ("none", "")
 
 
 async def test_a_tag_left_by_another_run_stops_every_new_one() -> None:
@@ -408,107 +289,20 @@ async def test_a_leftover_annotation_without_its_tag_blocks() -> None:
     golden.check(entry.fix, ETCD_TAG_ANNOTATION, "-n", "kube-system")
 
 
-async def test_an_annotation_that_appears_during_the_run_is_named() -> None:
-    model = _model()
-    operator = Operator(model)
-
-    def annotate() -> None:
-        found = model.store.find("/api/v1/configmaps", "kubeadm-config", "kube-system")
-        assert found is not None
-        found["metadata"].setdefault("annotations", {})[ETCD_TAG_ANNOTATION] = "0123abcd 3.5.32-0 none"
-        model.store.touch(found)
-
-    plan = await _planned(operator, BY_KUBEADM)
-    when_stage_begins(operator, "pin-etcd", annotate)
-    with golden.raises(StepError, "0123") as error:
-        await operator.apply(plan)
-    assert f"`kubectl -n kube-system annotate cm kubeadm-config {ETCD_TAG_ANNOTATION}-`" in error.value.fix
-
-
 async def _annotate(model: ModelCluster, written: str | None) -> None:
     change: Json = {"metadata": {"annotations": {ETCD_TAG_ANNOTATION: written}}}
     await simulated_world(model).cluster.patch(PATH, change)
 
 
-async def test_an_abort_leaves_a_tag_of_unknown_origin_and_says_so() -> None:
-    model = _model()
-    operator = Operator(model, limits=Limits(pause_after="pin-etcd"))
-    with pytest.raises(StoppedError):
-        await operator.apply(await _planned(operator, BY_KUBEADM))
-    await _annotate(model, None)
-    printed = await operator.abort()
-    assert await _pin(model) == ("3.5.32-0", "")
-    golden.check(printed, "etcd.local.imageTag", "3.5.32-0")
-
-
-async def test_an_abort_goes_by_the_tag_and_not_by_the_plan() -> None:
-    """The lock is gone, so nothing says which plan the run was started with."""
-    model = _model()
-    operator = Operator(model, Folder(0), limits=Limits(pause_after="pin-etcd"))
-    plan = await _planned(operator, BY_KUBEADM)
-    with pytest.raises(StoppedError):
-        await operator.apply(plan)
-    run = next(node.fence.run for node in model.control_planes if node.fence)
-    api = simulated_world(model).cluster
-    await api.delete(LOCK_PATH, uid=(await api.get(LOCK_PATH))["metadata"]["uid"])
-    (hop,) = plan.hops
-    bare = tuple(stage for stage in hop.stages if "etcd" not in stage.stage)
-    other = replace(plan, hops=(replace(hop, stages=bare),))
-    await Operator(model, Folder(1)).abort(run=run, plan=other)
-    assert await _pin(model) == ("none", "")
-
-
-async def test_an_abort_leaves_a_tag_that_somebody_has_changed() -> None:
-    model = _model()
-    operator = Operator(model)
-    operator.limits = Limits(pause_after="pin-etcd")
-    with pytest.raises(StoppedError):
-        await operator.apply(await _planned(operator, BY_KUBEADM))
-    await _set_tag(model, "3.5.31-0")
-    printed = await operator.abort()
-    assert await _pin(model) == ("3.5.31-0", "")
-    golden.check(printed, "3.5.31-0")
-
-
-@pytest.mark.parametrize(
-    ("stage", "wrong", "message"),
-    [
-        ("pin-etcd", "3.5.31-0", "etcd.local.imageTag"),
-        ("unpin-etcd", "3.5.31-0", "etcd.local.imageTag"),
-    ],
-)
-async def test_a_tag_that_changes_during_the_run_stops_it(stage: str, wrong: str, message: str) -> None:
-    model = _model()
-    operator = Operator(model)
-    plan = await _planned(operator, BY_KUBEADM)
-    _edit_once(operator, stage, wrong)
-    with golden.raises(StepError, message):
-        await operator.apply(plan)
-
-
-def _edit_once(operator: Operator, stage: str, tag: str) -> None:
-    """Change the tag in the ConfigMap when the stage begins."""
-    model = operator.model
-
-    def edit() -> None:
-        found = model.store.find("/api/v1/configmaps", "kubeadm-config", "kube-system")
-        assert found is not None
-        found["data"]["ClusterConfiguration"] = with_etcd_tag(found["data"]["ClusterConfiguration"], tag)
-        model.store.touch(found)
-
-    when_stage_begins(operator, stage, edit)
-
-
 @pytest.mark.slow
-@EITHER_WAY
-async def test_the_users_own_tag_is_restored(way: str) -> None:
+async def test_the_users_own_tag_is_restored() -> None:
     """It names the next etcd version already, so members follow it."""
     model = _model()
     operator = Operator(model)
     await _set_tag(model, "3.6.5-0")
-    plan = await _planned(operator, way)
+    plan = await _planned(operator)
     assert plan.cluster_configuration.etcd_image_tag == "3.6.5-0"
-    operator.limits = Limits(pause_after=MOVED[way])
+    operator.limits = Limits(pause_after=STAGE)
     with pytest.raises(StoppedError):
         await operator.apply(plan)
     assert await _pin(model) == ("3.6.5-0", "")
@@ -519,20 +313,18 @@ async def test_the_users_own_tag_is_restored(way: str) -> None:
 
 
 @pytest.mark.slow
-@EITHER_WAY
-async def test_a_member_that_fails_to_move_is_tried_again_before_another_is_touched(way: str) -> None:
+async def test_a_member_that_fails_to_move_is_tried_again_before_another_is_touched() -> None:
     model = _model()
     operator = Operator(model)
-    model.faults.add(Fault(kind="action-fails", node="cp2", action=way))
+    model.faults.add(Fault(kind="action-fails", node="cp2", action=ACTION))
 
-    plan = await _planned(operator, way)
+    plan = await _planned(operator)
     with pytest.raises(StepError):
         await operator.apply(plan)
-    assert _nodes_with(model, way) == ["cp1"]
+    assert _nodes_with(model, ACTION) == ["cp1"]
     assert _etcd(model) == ["3.5.32-0", "3.5.24-0", "3.5.24-0"]
-    assert (await _pin(model))[0] == ("3.5.32-0" if way == BY_KUBEADM else "none")
     await operator.apply(plan)
-    assert _nodes_with(model, way) == ["cp1", "cp2", "cp3"]
+    assert _nodes_with(model, ACTION) == ["cp1", "cp2", "cp3"]
 
 
 @pytest.mark.slow

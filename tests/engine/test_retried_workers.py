@@ -9,19 +9,14 @@ from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import Window
-from kubectl_upgrade.planfile.plan import Plan, PlannedStep, planned_steps
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.kubeadm import KubeadmNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet, ReplaceKubelet, RestartKubelet
-from tests.support.drains import add_budget, add_workload, delete_budget, options, small, upgraded_workers
+from tests.support.drains import add_budget, add_workload, delete_budget, options, small
 from tests.support.machine_deployments import TO, cluster, pool
 from tests.support.operator import Operator
-from tests.support.stages import stage_named, with_edited_stage, without_stages
 from tests.support.windows import EVENING, set_clock, window_for_workers_only
 
 
@@ -130,29 +125,15 @@ async def test_a_node_of_a_machine_is_not_upgraded_in_place_whatever_the_plan_sa
     assert not [e for e in operator.events if isinstance(e, StepBegins) and e.id.target == name]
 
 
-def _as_released(plan: Plan) -> Plan:
-    """The plan with the steps of workers as released versions wrote them: kubeadm and two more on a drained node."""
-    (hop,) = plan.hops
-    workers = stage_named(hop, "workers")
-    steps: list[PlannedStep] = []
-    for entry in workers.steps:
-        if isinstance(entry.step, ReplaceKubelet):
-            steps += planned_steps(*(kind(version=hop.to) for kind in (KubeadmNode, InstallKubelet, RestartKubelet)))
-        elif not isinstance(entry.step, PrepareKubelet | InstallKubelet):
-            steps.append(entry)
-    return replace(plan, hops=(with_edited_stage(without_stages(hop, "clean-up"), "workers", steps=tuple(steps)),))
-
-
 async def test_a_node_that_is_upgraded_in_part_is_not_skipped() -> None:
     operator = small()
-    operator.model.faults.add(_fails("w1", "restart-kubelet"))
-    plan = _as_released(await operator.plan(options=options(PoolOptions(on_drain_timeout="skip-node"))))
+    operator.model.faults.add(_fails("w1", "apt-install-kubelet"))
+    plan = await operator.plan(options=options(PoolOptions(on_drain_timeout="skip-node")))
     with pytest.raises(StepError):
         await operator.apply(plan)
     await _uncordon(operator.model, "w1")
     add_workload(operator.model, "solo", "w1")
     add_budget(operator.model, "solo", 0)
-    with pytest.raises(StepError, match=r"partly upgraded \(kubeadm-node, install-kubelet"):
+    with pytest.raises(StepError, match=r"partly upgraded \(replace-kubelet"):
         await operator.apply(plan)
-    assert "w1" not in upgraded_workers(operator)
     assert not [e for e in operator.events if isinstance(e, Note) and "w1 is skipped" in e.line]

@@ -4,8 +4,9 @@ import pytest
 
 from kubectl_upgrade.cli.terminal.summary import left_behind_lines, result_lines
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
+from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.planfile.write import write

@@ -4,8 +4,7 @@ from datetime import date
 
 import pytest
 
-from kubectl_upgrade.engine.run_state.run import Limits
-from kubectl_upgrade.model.errors import StepError, StoppedError
+from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.etcd import EtcdMember
 from kubectl_upgrade.model.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version
@@ -13,13 +12,11 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.default_plan import default_plan
-from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, levels_of, with_etcd, with_host
-from tests.support.etcd_stages import with_etcd_patch, with_move_etcd
 from tests.support.operator import Operator, when_stage_begins
 from tests.support.sample_facts import sample_facts
 
@@ -110,21 +107,3 @@ async def test_a_member_that_joins_during_the_run_stops_it():
         await operator.apply(plan)
     assert "2 members" in str(stopped.value)
     assert etcd_tag(operator) == "3.6.8-0"
-
-
-@pytest.mark.slow
-async def test_an_earlier_plan_still_installs_the_patch():
-    operator = Operator(sample(1, 1, FROM))
-    plan = read_again(with_etcd_patch(await operator.plan(TO)))
-    assert [step.tag for step in plan.steps_of(ReplaceEtcd)] == [PATCH]
-    assert default_plan(plan).plan.hops == plan.hops
-    await operator.apply(plan)
-    assert "replace-etcd" in actions(operator)
-
-
-async def test_an_earlier_plan_still_lets_kubeadm_install_the_patch():
-    operator = Operator(sample(1, 0, FROM), limits=Limits(pause_after="unpin-etcd"))
-    plan = await operator.plan(TO, Options(two_step=True, one_restart=False))
-    with pytest.raises(StoppedError):
-        await operator.apply(read_again(with_move_etcd(with_etcd_patch(plan))))
-    assert etcd_tag(operator) == PATCH

@@ -7,8 +7,9 @@ import pytest
 
 from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, with_etcd_tag
-from kubectl_upgrade.model.names import EMULATION_ANNOTATION, ETCD_TAG_ANNOTATION
+from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.simulation.objects import COREFILE, config_map
 
 # from `kubeadm config print init-defaults --component-configs KubeProxyConfiguration,KubeletConfiguration`
@@ -129,6 +130,6 @@ def test_a_corefile_is_split_into_its_statements():
     assert after.items() - before.items() == {("example.org:53", ""), ("example.org:53 forward", ". 192.0.2.7")}
 
 
-@pytest.mark.parametrize("text", ["a: &a [1]\nb: *a\n", "a: [", "- a\n", ""])
+@pytest.mark.parametrize("text", ["a: &a [*a]", "a: [", "- a\n", ""])
 def test_other_texts_are_unknown(text):
     assert isinstance(settings("kubelet-config", text), Unknown)

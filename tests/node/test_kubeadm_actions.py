@@ -241,24 +241,6 @@ def test_an_etcd_leader_steps_down_before_kubeadm_replaces_it(
     assert node.must("cat /calls") == calls
 
 
-def test_an_etcd_leader_steps_down_before_only_etcd_is_replaced(node: Machine) -> None:
-    """The etcd has the tag that kubeadm uses without the cluster's configuration."""
-    node.write("/etc/kubernetes/manifests/etcd.yaml", ETCD_MANIFEST)
-    for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
-        node.write(f"/etc/kubernetes/manifests/{name}.yaml", manifest(name, image=f"registry.k8s.io/{name}:v1.35.4"))
-    node.program("etcdctl", ETCDCTL.replace("OWN", URL))
-    node.program("curl", "#!/bin/sh\necho process_start_time_seconds 1.7e+09\n")
-    node.write("/opt/etcd", "#!/bin/sh\necho up\n/usr/bin/sleep 30\n")
-    moves = "kubeadm >>/calls; sed -i s/3.6.5-0/3.6.7-0/ /etc/kubernetes/manifests/etcd.yaml"
-    kubeadm = HANDING_OVER.replace("ETCD", "3.6.5-0").replace("kubeadm >>/calls", moves)
-    node.program("kubeadm", kubeadm)
-    node.program("systemctl", ACTIVE_KUBELET)
-    with running(node, URL):
-        done = node.act("move-etcd", "v1.35.4", "3.6.7-0", "none")
-    assert done.code == 0, done.text
-    assert node.must("cat /calls") == "moved\nkubeadm\n"
-
-
 @pytest.mark.parametrize(
     "pin", ["nudge-kubelet=no", "apiserver-grace=4", "apiserver-grace=30", "apiserver-grace=", "grace=10"]
 )

@@ -18,13 +18,11 @@ from kubectl_upgrade.planfile.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.etcd_stages import with_etcd_stages
 
 Edit = Callable[[Facts], Facts]
 
@@ -424,43 +422,6 @@ def test_a_cordon_of_our_own_is_no_drift(planned: tuple[Plan, Facts]) -> None:
     assert drift_of(plan, ours, Progress(short_run_id="0badcafe")).refused == ()
     assert len(drift_of(plan, ours, Progress(short_run_id="deadbeef")).refused) == 1
     assert len(drift_of(plan, ours).refused) == 1
-
-
-PIN, UNPIN = f"{HOP}/pin-etcd/cluster", f"{HOP}/unpin-etcd/cluster"
-MEMBERS = tuple(f"{HOP}/etcd-members/{node}" for node in ("cp1", "cp2", "cp3"))
-MOVES = tuple(f"{member}/move-etcd" for member in MEMBERS)
-
-
-@pytest.mark.parametrize(
-    ("steps_done", "targets_done", "allowed"),
-    [
-        ((), (), {"none", "3.6.6-0"}),
-        # the remaining members would not move
-        ((f"{PIN}/pin-etcd",), (), {"3.6.6-0"}),
-        ((), (PIN,), {"3.6.6-0"}),
-        ((f"{PIN}/pin-etcd", *MOVES[:2]), (), {"3.6.6-0"}),
-        ((f"{PIN}/pin-etcd", *MOVES), (), {"3.6.6-0", "none"}),
-        ((MOVES[2],), (PIN, *MEMBERS[:2]), {"3.6.6-0", "none"}),
-        ((f"{PIN}/pin-etcd", f"{UNPIN}/unpin-etcd"), (), {"none"}),
-        ((), (PIN, UNPIN), {"none"}),
-    ],
-)
-def test_the_expected_etcd_tag_follows_the_finished_steps(
-    planned: tuple[Plan, Facts], steps_done: tuple[str, ...], targets_done: tuple[str, ...], allowed: set[str]
-) -> None:
-    made, facts = planned
-    plan = load_checked(with_etcd_stages(write(made), "v1.34.4", "3.6.6-0", ["cp1", "cp2", "cp3"]).encode(), "p.yaml")
-    progress = Progress(
-        short_run_id="0123abcd",
-        changed=frozenset(),
-        steps_done=frozenset(steps_done),
-        targets_done=frozenset(targets_done),
-    )
-    for tag in ("none", "3.6.6-0", "3.6.7-0"):
-        refused = [str(drift) for drift in drift_of(plan, config(etcd_image_tag=tag)(facts), progress).refused]
-        assert (refused == []) == (tag in allowed), (tag, refused)
-    # without a run, only the plan's own value is right
-    assert drift_of(plan, config(etcd_image_tag="3.6.6-0")(facts)).refused
 
 
 def _example(name):

@@ -133,7 +133,7 @@ def test_patch_upgrade_needs_no_drain(single: str) -> None:
 
 def test_a_kubelet_a_minor_behind_is_drained_also_in_a_patch_upgrade(single: str) -> None:
     text = single.replace("  kubelet: v1.35.4", "  kubelet: v1.34.9")
-    with golden.raises(PlanError, "install-kubelet", "v1.34", "v1.35"):
+    with golden.raises(PlanError, "replace-kubelet", "v1.34", "v1.35"):
         load_checked(text.encode(), "p.yaml")
 
 
@@ -157,7 +157,7 @@ def test_a_plan_with_excessive_work_is_refused_quickly(three: str) -> None:
 
 def test_etcd_members_may_move_first(three: str) -> None:
     stages = [stage.stage for stage in load_checked(_with_etcd_moves(three).encode(), "p.yaml").hops[0].stages]
-    assert stages[:5] == ["prepare-etcd", "pin-etcd", "etcd-members", "unpin-etcd", "first-control-plane"]
+    assert stages[:3] == ["prepare-etcd", "etcd-members", "first-control-plane"]
 
 
 @pytest.mark.parametrize(
@@ -170,9 +170,7 @@ def test_etcd_members_may_move_first(three: str) -> None:
             "    parallel: true\n    steps:\n    - {do: mark-node}",
             "in parallel",
         ),
-        ("version: v1.34.4, tag", "version: v1.35.4, tag", "v1.35.4"),
         ("version: v1.34.4, tim", "version: v1.35.4, tim", "v1.35.4"),
-        ("    - {do: kubelet-via-own-apiserver}\n", "", "kubelet-via-endpoint"),
         ("3.6.6-0", "latest", "such as 3.5.32-0"),
         ("3.6.6-0", "3.6.6-0;reboot", "such as 3.5.32-0"),
     ],

@@ -12,7 +12,7 @@ from kubectl_upgrade.simulation.actions import ACTIONS, UNAVAILABLE, WITHOUT_EFF
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.etcd import CANCEL
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK
 from kubectl_upgrade.steps.traits import actions_run
@@ -251,8 +251,7 @@ def test_every_action_is_listed_exactly_once() -> None:
 
 
 def test_the_action_of_every_step_can_be_simulated() -> None:
-    """`STEPS` also has the steps that only released plans contain."""
-    needed = {action for step in STEPS.values() for action in actions_run(step)} | {CANCEL.name, GIVE_BACK.name}
+    needed = {action for step in CURRENT_STEPS.values() for action in actions_run(step)} | {CANCEL.name, GIVE_BACK.name}
     assert needed - {*ACTIONS, *WITHOUT_EFFECT} == set()
 
 

@@ -43,9 +43,6 @@ class Replayed:
 async def replay(trace: Trace) -> Replayed:
     """Run the action in simulated time, with the same failure: a reboot in the middle, an error, or no API server."""
     model = _cluster_like(trace, trace.cluster_before or "v1.34.4")
-    if trace.action == "move-etcd":
-        # set by the step pin-etcd, which is no action on a node
-        model.configuration.etcd_tag = trace.args[1]
     node = model.nodes[trace.node]
     _prepare_node(model, node, facts(trace.before))
     _restore_hidden_state(node, trace)
@@ -171,7 +168,7 @@ def _add_fault(model: ModelCluster, trace: Trace) -> None:
     family = model.nodes[trace.node].family
     middle = {f"{family}-install-{name}": "install" for name in ("kubeadm", "kubelet")}
     middle |= dict.fromkeys(("restart-kubelet", "kubelet-via-endpoint", "kubelet-via-own-apiserver"), "restart")
-    middle |= {"backup-etcd": "snapshot", "move-etcd": "etcd"}
+    middle |= {"backup-etcd": "snapshot"}
     phase = middle.get(trace.action, "kube-apiserver" if trace.control_plane else "kubelet-config")
     if trace.exit_code is None:
         model.faults.add(Fault(kind="node-reboot", node=trace.node, action=trace.action, phase=phase))

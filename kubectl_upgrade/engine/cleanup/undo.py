@@ -10,7 +10,8 @@ from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run, step_context
-from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, etcd_pin
+from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
+from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
@@ -21,17 +22,19 @@ from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeplo
 from kubectl_upgrade.model.records import RunRecord
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION, etcd_pin
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import managed_object
-from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
+from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
 from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
 from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.released import PinEtcd, UnpinEtcd, clear_pin, forget_pin, read_pin
+from kubectl_upgrade.steps.retired import RetiredStep
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, WholeCluster, machine
+from kubectl_upgrade.world import Json
 
 _VIA_OWN = KubeletViaOwnApiserver()
 
@@ -186,31 +189,40 @@ async def undo_pin(run: Run) -> None:
 
     Upgraded members keep their version. An annotation on the ConfigMap records which run set the tag.
     """
-    context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", UnpinEtcd.NAME))
-    tags = _tags_in_plan(run)
     config_map = await run.api(lambda: run.world.cluster.get(PATH))
-    if not tags and etcd_pin(config_map).short_run_id != context.short_run_id:
-        return
-    pin = await run.api(lambda: read_pin(context))
-    if not pin.is_of(context):
-        if pin.tag in tags and not pin.annotation.short_run_id:
+    pin = etcd_pin(config_map)
+    tag = kubeadm_config(config_map).etcd_image_tag
+    if pin.short_run_id != run.short_id:
+        planned = {getattr(step, "tag", None) for step in run.plan.steps_of(RetiredStep)}
+        if not pin.short_run_id and tag in planned - {run.plan.cluster_configuration.etcd_image_tag}:
             run.note(
-                f"etcd.local.imageTag is {pin.tag}, as in this plan, but there is no record that this run set it. "
+                f"etcd.local.imageTag is {tag}, as in this plan, but there is no record that this run set it. "
                 f"It is left unchanged, so kubeadm will keep etcd at that tag; to remove it: {EDIT_KUBEADM_CONFIG}"
             )
         return
-    if pin.tag != pin.annotation.set_to:
-        await run.api(lambda: forget_pin(context))
-        run.note(f"etcd.local.imageTag was changed to {pin.tag} after this run set it; leaving it unchanged")
-        return
-    await run.api(lambda: clear_pin(context))
-    run.note(f"etcd.local.imageTag is restored to {pin.annotation.before}; upgraded etcd members keep their version")
+    context = step_context(run, WholeCluster(), StepId("abort", "abort", "cluster", "unpin"))
+    await run.api(lambda: change_kubeadm_config(context, _without_pin))
+    if tag == pin.set_to:
+        run.note(f"etcd.local.imageTag is restored to {pin.before}; upgraded etcd members keep their version")
+    else:
+        run.note(f"etcd.local.imageTag was changed to {tag} after this run set it; leaving it unchanged")
 
 
-def _tags_in_plan(run: Run) -> set[str]:
-    """Etcd tags that the plan's pin-etcd steps set, except the one that was there before."""
-    pins = run.plan.steps_of(PinEtcd)
-    return {pin.tag for pin in pins} - {run.plan.cluster_configuration.etcd_image_tag}
+def _without_pin(config_map: Json) -> Json:
+    """The patch that removes the annotation. It restores the previous tag, unless a user has set another one since."""
+    pin = etcd_pin(config_map)
+    patch: Json = {"metadata": {"annotations": {ETCD_TAG_ANNOTATION: None}}}
+    if kubeadm_config(config_map).etcd_image_tag == pin.set_to:
+        try:
+            patch["data"] = {
+                "ClusterConfiguration": with_etcd_tag(config_map["data"]["ClusterConfiguration"], pin.before)
+            }
+        except ValueError as error:
+            raise StepError(
+                f"restoring etcd.local.imageTag in kubeadm-config: {error}",
+                fix=f"set it to {pin.before} ({EDIT_KUBEADM_CONFIG}; none means to remove the field), then abort again",
+            ) from error
+    return patch
 
 
 async def undo_emulation(run: Run) -> None:

@@ -15,7 +15,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.emulation import UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KeepSettings, KubeadmApply
+from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmApply, KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.world import World
 
 
@@ -70,7 +71,7 @@ def _undecided_nodes(plan: Plan) -> dict[str, set[str]]:
     written = set[str]()
     for stage_target in stage_targets(plan):
         keeps.setdefault(stage_target.target.name, []).extend(stage_target.stage.steps_of(KeepSettings))
-        if stage_target.stage.steps_of(KubeadmApply, ConfiguresWorker):
+        if stage_target.stage.steps_of(KubeadmUpgrade, PrepareKubelet):
             written.add(stage_target.target.name)
     return {
         name: {setting for step in keeps[name] for setting in step.settings}

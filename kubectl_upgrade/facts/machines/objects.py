@@ -15,9 +15,10 @@ from kubectl_upgrade.model.machines import (
     MachineObject,
     Rollout,
 )
-from kubectl_upgrade.model.names import ROLLOUT_ANNOTATION, ROLLOUT_LABEL
+from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.world import Json
 
 # Cluster API pauses every object with this annotation (api/core/v1beta2/common_types.go, PausedAnnotation)

@@ -7,8 +7,8 @@ from kubectl_upgrade.planfile.invariants.endpoint import kubelets_return_from_th
 from kubectl_upgrade.planfile.invariants.etcd import (
     backups_are_of_control_planes,
     etcd_is_of_one_kind,
+    etcd_is_patched_first,
     etcd_moves_a_little,
-    etcd_moves_under_a_pin,
     etcd_services_stop_one_at_a_time,
     wait_etcd_counts_all,
 )
@@ -31,6 +31,7 @@ from kubectl_upgrade.planfile.invariants.order import (
     skipped_clean_ups_are_made_up,
     what_runs_is_installed_first,
     worker_kubelets_follow_kubeadm,
+    workers_have_their_own_steps,
 )
 from kubectl_upgrade.planfile.invariants.pairs import (
     kubelets_change_on_drained_nodes,
@@ -75,8 +76,10 @@ from kubectl_upgrade.planfile.invariants.versions import (
 )
 from kubectl_upgrade.planfile.invariants.waivers import ignored_errors_are_waived, waivers_are_allowed
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.retired import retired_steps
 
-_ALWAYS = (
+# what a plan needs in order to be shown
+_STRUCTURE = (
     names_are_unique,
     managed_names_are_unique,
     addresses_are_real,
@@ -86,6 +89,9 @@ _ALWAYS = (
     names_are_unique_in_stages,
     targets_exist,
     steps_stand_where_they_belong,
+)
+_ALWAYS = (
+    *_STRUCTURE,
     backups_are_of_control_planes,
     etcd_services_stop_one_at_a_time,
     many_at_once_is_safe,
@@ -96,6 +102,7 @@ _ALWAYS = (
     nodes_are_upgraded_once,
     what_runs_is_installed_first,
     worker_kubelets_follow_kubeadm,
+    workers_have_their_own_steps,
     replaced_kubelets_are_installed,
     steps_have_their_waits,
     wait_etcd_counts_all,
@@ -129,7 +136,7 @@ _OF_UPGRADES = (
     kubelets_follow_control_planes,
     rollouts_follow_control_planes,
     skipped_clean_ups_are_made_up,
-    etcd_moves_under_a_pin,
+    etcd_is_patched_first,
     etcd_moves_a_little,
     storage_settings_are_kept,
     upgrades_roll_nothing_back,
@@ -151,9 +158,13 @@ MAX_WORK = 1_000_000
 
 
 def check(plan: Plan) -> list[Problem]:
-    """List every violation with its location in the plan. The list is empty if the plan is safe to apply."""
+    """List every violation with its location in the plan. The list is empty if the plan is safe to apply.
+
+    A plan with retired steps is never applied, so only its structure is checked.
+    """
     resolved = resolve_plan(plan)
     if sum(len(stage.targets) * len(stage.stage.steps) for stage in resolved.stages) > MAX_WORK:
         return [Problem(("hops",), f"the plan has more than {MAX_WORK} steps in total", "split the plan")]
     further = _OF_ROLLBACKS if plan.is_rollback else _OF_UPGRADES
-    return list(dict.fromkeys(problem for invariant in (*_ALWAYS, *further) for problem in invariant(resolved)))
+    invariants = _STRUCTURE if retired_steps(plan) else (*_ALWAYS, *further)
+    return list(dict.fromkeys(problem for invariant in invariants for problem in invariant(resolved)))

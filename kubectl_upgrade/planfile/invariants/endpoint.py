@@ -6,8 +6,7 @@ from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.endpoint import host_and_port, is_one_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.rollback import RestoreManifests
-from kubectl_upgrade.steps.traits import is_a, restarts_through_kubeadm
+from kubectl_upgrade.steps.traits import restarts_through_kubeadm
 
 _TO_ENDPOINT, _TO_OWN_APISERVER = KubeletViaEndpoint.NAME, KubeletViaOwnApiserver.NAME
 
@@ -16,8 +15,7 @@ def kubelets_return_from_the_endpoint(resolved: ResolvedPlan) -> Iterator[Proble
     """The kubelet uses the endpoint while kubeadm runs, and its own API server again before the next step."""
     for stage in resolved.stages:
         kinds = [type(planned.step) for planned in stage.stage.steps]
-        # released plans also use the endpoint during restore-manifests
-        kubeadm = {index for index, _ in stage.steps_that(restarts_through_kubeadm, is_a(RestoreManifests))}
+        kubeadm = {index for index, _ in stage.steps_that(restarts_through_kubeadm)}
         for index, _ in stage.steps(KubeletViaEndpoint):
             if index + 1 not in kubeadm or kinds[index + 2 : index + 3] != [KubeletViaOwnApiserver]:
                 message = f"{_TO_ENDPOINT} is not followed by a kubeadm step and {_TO_OWN_APISERVER}"

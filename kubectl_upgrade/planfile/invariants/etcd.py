@@ -14,27 +14,16 @@ from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.hooks import NodeHook
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.released import MoveEtcd, PinEtcd, UnpinEtcd
 from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
 from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a, needs_drain
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
-_TAGGED: tuple[type[PullEtcd | PinEtcd | MoveEtcd | ReplaceEtcd], ...] = (PullEtcd, PinEtcd, MoveEtcd, ReplaceEtcd)
-_ETCD_STEPS = (*_TAGGED, UnpinEtcd)
-_ORDER = re.compile(
-    f"(?:{PullEtcd.NAME} )+(?:(?:{ReplaceEtcd.NAME} )+|{PinEtcd.NAME} (?:{MoveEtcd.NAME} )+{UnpinEtcd.NAME} )"
-)
+_ETCD_STEPS: tuple[type[PullEtcd | ReplaceEtcd], ...] = (PullEtcd, ReplaceEtcd)
+_ORDER = re.compile(f"(?:{PullEtcd.NAME} )+(?:{ReplaceEtcd.NAME} )+")
 # step → the steps that may share a stage with it
 _ALLOWED_WITH: dict[type[Step], tuple[type[Step], ...]] = {
-    MoveEtcd: (
-        *(MarkNode, KubeletViaEndpoint, MoveEtcd, KubeletViaOwnApiserver),
-        *(WaitControlPlane, WaitEtcd, UnmarkNode),
-    ),
     ReplaceEtcd: (MarkNode, DrainNode, ReplaceEtcd, WaitControlPlane, WaitEtcd, UncordonNode, UnmarkNode, NodeHook),
     PullEtcd: (PullEtcd,),
-    PinEtcd: (PinEtcd,),
-    UnpinEtcd: (UnpinEtcd,),
 }
 
 
@@ -92,12 +81,8 @@ def wait_etcd_counts_all(resolved: ResolvedPlan) -> Iterator[Problem]:
                 )
 
 
-def etcd_moves_under_a_pin(resolved: ResolvedPlan) -> Iterator[Problem]:
-    """The nodes pull the image and then replace the members, both before the new kubeadm is installed.
-
-    If kubeadm replaces the members, it reads the tag from its configuration. The tag is set there first and removed
-    afterwards, because this hop's kubeadm would otherwise keep etcd at that version.
-    """
+def etcd_is_patched_first(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """The nodes pull the image and then replace the members, both before the new kubeadm is installed."""
     for hop in resolved.hops:
         etcd_steps = [
             (place, index, step) for place, stage in enumerate(hop.stages) for index, step in stage.steps(*_ETCD_STEPS)
@@ -105,10 +90,7 @@ def etcd_moves_under_a_pin(resolved: ResolvedPlan) -> Iterator[Problem]:
         if not etcd_steps:
             continue
         if not _ORDER.fullmatch("".join(f"{step.NAME} " for _, _, step in etcd_steps)):
-            message = (
-                "an etcd upgrade must consist of pull-etcd and replace-etcd, or of pull-etcd, pin-etcd, move-etcd "
-                "and unpin-etcd, in this order"
-            )
+            message = "an etcd upgrade must consist of pull-etcd and replace-etcd, in this order"
             yield Problem((*hop.where, "stages"), message, "use this order, with a separate stage for each step")
         own = next((place for place, stage in enumerate(hop.stages) if _upgrades_control_plane(stage)), len(hop.stages))
         for place, index, step in etcd_steps:
@@ -134,7 +116,7 @@ def _upgrades_control_plane(stage: ResolvedStage) -> bool:
 def etcd_moves_a_little(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Each older member is upgraded exactly once, and all get the same newer patch release of their minor version."""
     for hop in resolved.hops:
-        tags = [(stage, index, step) for stage in hop.stages for index, step in stage.steps(*_TAGGED)]
+        tags = [(stage, index, step) for stage in hop.stages for index, step in stage.steps(*_ETCD_STEPS)]
         if not tags:
             continue
         if resolved.plan.cluster_configuration.etcd != "stacked":
@@ -154,7 +136,7 @@ def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Pro
     wanted = etcd_version(tag)
     pulled = [node.name for _, _, stage in _steps(hop, PullEtcd) for node in stage.control_planes]
     moved: list[str] = []
-    for index, step, stage in (*_steps(hop, MoveEtcd), *_steps(hop, ReplaceEtcd)):
+    for index, step, stage in _steps(hop, ReplaceEtcd):
         for node in stage.control_planes:
             version = etcd_before_hop(resolved.plan, node, hop.hop)
             if wanted is None or version is None or wanted.line != version.line or not version < wanted:

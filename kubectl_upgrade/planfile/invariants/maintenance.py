@@ -6,7 +6,8 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.steps.binaries import PackageStep
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmUpgrade
+from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.maintenance import FetchUpdates, UpdateStep
 from kubectl_upgrade.steps.managed import Rollout
 from kubectl_upgrade.steps.renewal import Renewal, RenewCertificates
@@ -17,7 +18,7 @@ def maintenance_installs_no_kubernetes(resolved: ResolvedPlan) -> Iterator[Probl
     """A maintenance hop installs no Kubernetes packages, because its reviewer expects that nothing is upgraded."""
     for stage in resolved.stages:
         if stage.hop.is_maintenance:
-            upgrades = is_a(PackageStep, KubeadmUpgrade, ConfiguresWorker, Rollout)
+            upgrades = is_a(PackageStep, KubeadmUpgrade, PrepareKubelet, Rollout)
             for index, step in stage.steps_that(upgrades, changes_kubelet):
                 message = f"{step.NAME} is not allowed in a maintenance hop, which stays at {stage.hop.from_}"
                 yield Problem(stage.at(index), message, "remove it, or plan an upgrade")

@@ -8,8 +8,8 @@ from kubectl_upgrade.model.inventory import are_upgraded
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply, KubeadmNode, KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, flags_left
+from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, RestartKubelet, flags_left
 from kubectl_upgrade.steps.managed import Rollout
 from kubectl_upgrade.steps.traits import changes_only_kubelet, installs_kubelet_package, is_a
 
@@ -77,10 +77,9 @@ def kubelets_follow_control_planes(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A kubelet must not be newer than any API server that it may reach, and workers need the new configuration."""
     for hop in resolved.hops:
         for stage in hop.stages[: _last_with_control_planes(hop) + 1]:
-            for index, step in stage.steps_that(changes_only_kubelet, is_a(ConfiguresWorker)):
-                if changes_only_kubelet(step) or stage.workers:
-                    message = f"{step.NAME} runs before kubeadm has upgraded every control plane in this hop"
-                    yield Problem(stage.at(index), message, "move it to a later stage")
+            for index, step in stage.steps_that(changes_only_kubelet, is_a(PrepareKubelet)):
+                message = f"{step.NAME} runs before kubeadm has upgraded every control plane in this hop"
+                yield Problem(stage.at(index), message, "move it to a later stage")
 
 
 def rollouts_follow_control_planes(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -104,12 +103,21 @@ def worker_kubelets_follow_kubeadm(resolved: ResolvedPlan) -> Iterator[Problem]:
         ready: set[str] = set()
         for stage in hop.stages:
             names = {worker.name for worker in stage.workers}
-            for index, step in stage.steps(ConfiguresWorker, InstallKubelet):
-                if isinstance(step, ConfiguresWorker):
+            for index, step in stage.steps(PrepareKubelet, InstallKubelet):
+                if isinstance(step, PrepareKubelet):
                     ready |= names
                 elif not names <= ready:
                     message = f"install-kubelet runs before prepare-kubelet on {min(names - ready)}"
                     yield Problem(stage.at(index), message, "add prepare-kubelet before it")
+
+
+def workers_have_their_own_steps(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """kubeadm-node and restart-kubelet run only on control planes."""
+    for stage in resolved.stages:
+        for index, step in stage.steps(KubeadmNode, RestartKubelet):
+            if stage.workers:
+                message = f"{step.NAME} runs on {stage.workers[0].name}, which is a worker"
+                yield Problem(stage.at(index), message, "use prepare-kubelet and replace-kubelet in another stage")
 
 
 def replaced_kubelets_are_installed(resolved: ResolvedPlan) -> Iterator[Problem]:

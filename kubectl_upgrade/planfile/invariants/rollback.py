@@ -12,7 +12,8 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet, PackageStep
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply
+from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.rollback import FromBackup, RestoreObjects, RestoreStaticPods
 
 
@@ -98,7 +99,7 @@ def objects_are_restored_before_their_readers(resolved: ResolvedPlan) -> Iterato
     for hop in resolved.hops:
         before = _stages_until_objects(hop)
         for stage in before:
-            for index, step in stage.steps(ConfiguresWorker, RestoreStaticPods):
+            for index, step in stage.steps(KubeadmNode, PrepareKubelet, RestoreStaticPods):
                 message = f"{step.NAME} runs before {RestoreObjects.NAME}"
                 yield Problem(stage.at(index), message, f"move {RestoreObjects.NAME} to an earlier stage")
 

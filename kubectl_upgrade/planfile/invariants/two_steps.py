@@ -10,7 +10,8 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.control_plane import ReplaceControlPlane
 from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import ConfiguresWorker, KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.managed import Rollout
 from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a
 from kubectl_upgrade.steps.waits import WaitAddOns
@@ -31,7 +32,6 @@ def emulation_begins_and_ends(resolved: ResolvedPlan) -> Iterator[Problem]:
             (stage, index, step)
             for stage in hop.stages
             for index, step in stage.steps(*_OWN, KubeadmUpgrade, ReplaceControlPlane)
-            if not stage.workers
         ]
         own = [(stage, index) for stage, index, step in steps if isinstance(step, _OWN)]
         if not own:
@@ -85,16 +85,10 @@ def nothing_is_newer_than_what_is_emulated(resolved: ResolvedPlan) -> Iterator[P
                 message = f"{name} has kubelet {kubelet}, which is newer than the emulated version {hop.hop.from_.line}"
                 yield Problem((*hop.where, "from"), message, "plan again without --two-step")
         for stage in hop.stages[: _last_rewritten(hop) + 1]:
-            for index, step in stage.steps_that(changes_only_kubelet, is_a(Rollout, UpgradeAddOns, WaitAddOns)):
+            later = is_a(PrepareKubelet, Rollout, UpgradeAddOns, WaitAddOns)
+            for index, step in stage.steps_that(changes_only_kubelet, later):
                 message = f"{step.NAME} runs before every control plane has stopped emulating {hop.hop.from_.line}"
                 yield Problem(stage.at(index), message, "move it to a later stage")
-            for index, files in stage.steps(ConfiguresWorker):
-                if stage.workers:
-                    message = (
-                        f"{files.NAME} runs on workers before every control plane has stopped emulating "
-                        f"{hop.hop.from_.line}"
-                    )
-                    yield Problem(stage.at(index), message, "move it to a later stage")
 
 
 def _rewrites(stage: ResolvedStage) -> bool:

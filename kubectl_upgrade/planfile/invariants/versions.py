@@ -19,7 +19,6 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import PullEtcd
-from kubectl_upgrade.steps.released import MoveEtcd
 from kubectl_upgrade.steps.traits import installs_kubelet_package
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
@@ -150,7 +149,7 @@ def steps_name_the_hop(resolved: ResolvedPlan) -> Iterator[Problem]:
     version whose images a cleanup keeps.
     """
     for stage in resolved.stages:
-        before = stage.stage.steps_of(PullEtcd, MoveEtcd, ReplaceEtcd)
+        before = stage.stage.steps_of(PullEtcd, ReplaceEtcd)
         for index, step in stage.steps(Step):
             for field in fields(step):
                 version = getattr(step, field.name)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import date
 
-from kubectl_upgrade.checks import CHECKS, RETIRED
+from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
@@ -35,7 +35,7 @@ def _check(waiver: Waiver, where: Where) -> Iterator[Problem]:
     if waiver.names_nodes and waiver.check != DRAIN:
         message = f"a waiver of {waiver.check} cannot be limited to some nodes"
         yield Problem((*where, "check"), message, "remove pools and controlPlanes")
-    allowed = check.kubeadm_errors if check is not None else RETIRED.get(waiver.check, ())
+    allowed = check.kubeadm_errors if check is not None else ()
     for place, error in enumerate(waiver.kubeadm_errors):
         if error not in allowed:
             message = f"a waiver of {waiver.check} does not cover the kubeadm error {error}"

@@ -6,10 +6,10 @@ from datetime import date
 from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
+from kubectl_upgrade.planfile.retired import retired_steps
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.released import PinEtcd
 
 _ETCD_MINIMUM = "etcd-minimum"
 
@@ -21,7 +21,10 @@ def refusals(plan: Plan, today: date, *, waivers_edited: bool) -> Iterator[PlanW
     for check in blocking:
         text = f"The check {check} blocks this plan, so apply refuses it until the problem is fixed"
         yield PlanWarning("blocker", text, subject=check)
-    if _ETCD_MINIMUM not in {*waived, *blocking}:
+    if retired := retired_steps(plan):
+        text = "The plan has steps that this version no longer runs, so apply refuses it"
+        yield PlanWarning("blocker", text, ", ".join(retired), "retired-steps")
+    elif _ETCD_MINIMUM not in {*waived, *blocking}:
         yield from _old_etcd(plan)
     for waiver in plan.waivers:
         if waiver.is_expired(today):
@@ -51,8 +54,7 @@ def _old_etcd(plan: Plan) -> Iterator[PlanWarning]:
     }
     count = len(plan.control_planes)  # etcd-healthy refuses any other number of members
     for hop in plan.hops:
-        steps: tuple[PinEtcd | ReplaceEtcd, ...] = (*hop.steps_of(PinEtcd), *hop.steps_of(ReplaceEtcd))
-        tags = [tag for step in steps if (tag := etcd_version(step.tag))]
+        tags = [tag for step in hop.steps_of(ReplaceEtcd) if (tag := etcd_version(step.tag))]
         for rule in (rules.etcd.for_members(count) for rules in rules_between(hop.from_, hop.to) if rules.etcd):
             old = [name for name, version in members.items() if version < rule.minimum]
             if old and not any(tag >= rule.minimum and tag.line == rule.minimum.line for tag in tags):

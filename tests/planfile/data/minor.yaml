@@ -122,7 +122,7 @@ hops:
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}
-  # Pool workers, 1 node: cordon and drain; install kubeadm; kubeadm upgrade node; install kubelet and kubectl; restart the kubelet.
+  # Pool workers, 1 node: cordon and drain; install kubeadm; prepare the kubelet; replace it; install kubelet and kubectl.
   # Then it is watched for 600 s before the next stage.
   # Then the run stops; `apply` again goes on.
   - stage: canary
@@ -132,13 +132,13 @@ hops:
     - {do: mark-node}
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: install-kubeadm, with: {version: v1.35.4}}
-    - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+    - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+    - {do: replace-kubelet, with: {version: v1.35.4}}
     - {do: install-kubelet, with: {version: v1.35.4}}
-    - {do: restart-kubelet, with: {version: v1.35.4}}
     - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}
-  # Pool workers, 2 nodes, at most 10% at once: cordon and drain; install kubeadm; kubeadm upgrade node; install kubelet and kubectl; restart the kubelet.
+  # Pool workers, 2 nodes, at most 10% at once: cordon and drain; install kubeadm; prepare the kubelet; replace it; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -146,9 +146,9 @@ hops:
     - {do: mark-node}
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: install-kubeadm, with: {version: v1.35.4}}
-    - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+    - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+    - {do: replace-kubelet, with: {version: v1.35.4}}
     - {do: install-kubelet, with: {version: v1.35.4}}
-    - {do: restart-kubelet, with: {version: v1.35.4}}
     - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}

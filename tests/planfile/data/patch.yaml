@@ -71,15 +71,15 @@ hops:
     - {do: wait-control-plane, with: {version: v1.35.9, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
     - {do: unmark-node}
-  # Pool workers, 1 node: install kubeadm; kubeadm upgrade node; install kubelet and kubectl; restart the kubelet.
+  # Pool workers, 1 node: install kubeadm; prepare the kubelet; replace it; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.35.9}}
-    - {do: kubeadm-node, with: {version: v1.35.9}}
+    - {do: prepare-kubelet, with: {version: v1.35.9}}
+    - {do: replace-kubelet, with: {version: v1.35.9}}
     - {do: install-kubelet, with: {version: v1.35.9}}
-    - {do: restart-kubelet, with: {version: v1.35.9}}
     - {do: wait-node, with: {version: v1.35.9, timeoutSeconds: 300}}
     - {do: unmark-node}

@@ -106,7 +106,7 @@ hops:
     - {do: mark-node}
     - {do: restore-objects}
     - {do: unmark-node}
-  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install kubeadm; kubeadm upgrade node; install kubelet and kubectl; restart the kubelet.
+  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install kubeadm; prepare the kubelet; replace it; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -114,9 +114,9 @@ hops:
     - {do: mark-node}
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
-    - {do: kubeadm-node, with: {version: v1.36.3}}
+    - {do: prepare-kubelet, with: {version: v1.36.3}}
+    - {do: replace-kubelet, with: {version: v1.36.3}}
     - {do: install-kubelet, with: {version: v1.36.3, back: true}}
-    - {do: restart-kubelet, with: {version: v1.36.3}}
     - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}
@@ -150,9 +150,7 @@ hops:
     targets: [cp3, cp2, cp1]
     steps:
     - {do: mark-node}
-    - {do: kubelet-via-endpoint}
-    - {do: restore-manifests, with: {version: v1.36.3, etcdTag: 3.6.11-0, apiserverGraceSeconds: 5, nudgeKubelet: true}}
-    - {do: kubelet-via-own-apiserver}
+    - {do: restore-manifests, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
@@ -163,9 +161,7 @@ hops:
     targets: [cp3, cp2, cp1]
     steps:
     - {do: mark-node}
-    - {do: kubelet-via-endpoint}
-    - {do: restore-manifests, with: {version: v1.36.3, apiserverGraceSeconds: 5, nudgeKubelet: true}}
-    - {do: kubelet-via-own-apiserver}
+    - {do: restore-manifests, with: {version: v1.36.3}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: unmark-node}

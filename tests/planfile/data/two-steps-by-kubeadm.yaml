@@ -114,11 +114,6 @@ hops:
     steps:
     - {do: try-control-plane, with: {version: v1.37.3, emulated: v1.36}, as: try-first-step}
     - {do: try-control-plane, with: {version: v1.37.3}}
-  # The cluster: set etcd.local.imageTag.
-  - stage: pin-etcd
-    targets: cluster
-    steps:
-    - {do: pin-etcd, with: {tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: move etcd to the tag.
   # While kubeadm replaces a node's etcd and API server, its kubelet talks to the cluster's endpoint. Otherwise the kubelet would wait for the API server that is being replaced, and kubeadm would take three times as long.
   # This hop needs a newer etcd first. The kubeadm that is installed already upgrades each member, by an image tag that is in its configuration only until this is done.
@@ -126,17 +121,10 @@ hops:
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
-    - {do: kubelet-via-endpoint}
-    - {do: move-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
-    - {do: kubelet-via-own-apiserver}
+    - {do: replace-etcd, with: {tag: 3.6.11-0}}
     - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: unmark-node}
-  # The cluster: put etcd.local.imageTag back.
-  - stage: unpin-etcd
-    targets: cluster
-    steps:
-    - {do: unpin-etcd}
   # The cluster: let the new control planes behave as the minor before.
   # Until the stage end-emulation, the new API servers offer only what that minor offers, and store nothing that it does not know. During that time the upgrade can be taken back without a loss.
   - stage: emulate-version
@@ -216,7 +204,7 @@ hops:
     - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}
-  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install kubeadm; kubeadm upgrade node; install kubelet and kubectl; restart the kubelet.
+  # Pool workers, 3 nodes, at most 10% at once: cordon and drain; install kubeadm; prepare the kubelet; replace it; install kubelet and kubectl.
   - stage: workers
     targets: {pool: workers}
     maxUnavailable: 10%
@@ -224,9 +212,9 @@ hops:
     - {do: mark-node}
     - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: kubeadm-node, with: {version: v1.37.3}}
+    - {do: prepare-kubelet, with: {version: v1.37.3}}
+    - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: restart-kubelet, with: {version: v1.37.3}}
     - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
     - {do: uncordon-node}
     - {do: unmark-node}

@@ -376,8 +376,8 @@ nodes_are_upgraded_once:
   new: |2
         - {do: install-kubelet, with: {version: v1.35.4}}
         - {do: install-kubelet, as: again, with: {version: v1.35.4}}
-- message: kubeadm-node runs twice on w1 in this hop
-  line: '- {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}'
+- message: install-kubelet runs twice on w1 in this hop
+  line: '- {do: install-kubelet'
   stage: workers
   old: '{pool: workers}'
   new: '[w1, w2, w3]'
@@ -401,18 +401,18 @@ what_runs_is_installed_first:
   old: |2
         - {do: install-kubeadm, with: {version: v1.35.4}}
   new: ''
-- message: kubeadm-node is not preceded by install-kubeadm
-  line: '- {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}'
+- message: prepare-kubelet is not preceded by install-kubeadm
+  line: '- {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}'
   stage: workers
   old: |2
         - {do: install-kubeadm, with: {version: v1.35.4}}
-        - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+        - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
   new: |2
-        - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+        - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
         - {do: install-kubeadm, with: {version: v1.35.4}}
 - message: restart-kubelet is not preceded by install-kubelet in this stage
   line: '- {do: restart-kubelet'
-  stage: workers
+  stage: control-plane-kubelets
   old: |2
         - {do: install-kubelet, with: {version: v1.35.4}}
   new: ''
@@ -455,11 +455,22 @@ kubelets_follow_control_planes:
         - {do: restart-kubelet, with: {version: v1.35.4}}
         - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
         - {do: wait-control-plane, with: {version: v1.35.4, timeoutSeconds: 600}}
-- message: kubeadm-node runs before kubeadm has upgraded every control plane
+- message: prepare-kubelet runs before kubeadm has upgraded every control plane
+  line: '- {stage: early'
+  old: '  - stage: other-control-planes'
+  new: "  - {stage: early, targets: [w1], steps: [{do: prepare-kubelet, with: {version: v1.35.4}}]}\n  - stage: other-control-planes"
+
+workers_have_their_own_steps:
+- message: kubeadm-node runs on w1, which is a worker
   line: '- {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}'
   stage: other-control-planes
   old: '[cp2, cp3]'
   new: '[cp2, cp3, w1]'
+- message: restart-kubelet runs on w1, which is a worker
+  line: '- {do: restart-kubelet'
+  stage: control-plane-kubelets
+  old: '[cp1, cp2, cp3]'
+  new: '[cp1, cp2, cp3, w1]'
 
 worker_kubelets_follow_kubeadm:
 - message: install-kubelet runs before prepare-kubelet on w1
@@ -467,19 +478,16 @@ worker_kubelets_follow_kubeadm:
   stage: canary
   old: |2
         - {do: install-kubeadm, with: {version: v1.35.4}}
-        - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+        - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
   new: ''
 - message: install-kubelet runs before prepare-kubelet on w2
-  line: '- {do: install-kubelet, with: {version: v1.35.4}}'
+  line: 'as: early'
   stage: workers
   old: |2
-        - {do: install-kubeadm, with: {version: v1.35.4}}
-        - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
-        - {do: install-kubelet, with: {version: v1.35.4}}
+        - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
   new: |2
-        - {do: install-kubeadm, with: {version: v1.35.4}}
-        - {do: install-kubelet, with: {version: v1.35.4}}
-        - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
+        - {do: install-kubelet, with: {version: v1.35.4}, as: early}
+        - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}
 
 replaced_kubelets_are_installed:
 - message: replace-kubelet is not followed by install-kubelet in this stage
@@ -487,8 +495,7 @@ replaced_kubelets_are_installed:
   stage: workers
   old: |2
         - {do: install-kubelet, with: {version: v1.35.4}}
-  new: |2
-        - {do: replace-kubelet, with: {version: v1.35.4}}
+  new: ''
 - message: replace-kubelet runs on cp1, which is a control plane
   line: '- {do: replace-kubelet'
   stage: control-plane-kubelets
@@ -547,14 +554,14 @@ steps_have_their_waits:
   new: |2
         - {do: unmark-node}
         - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
-- message: restart-kubelet is not followed by wait-node
-  line: '- {do: restart-kubelet, with: {version: v1.35.4}}'
+- message: replace-kubelet is not followed by wait-node
+  line: '- {do: replace-kubelet, with: {version: v1.35.4}}'
   stage: workers
   old: |2
         - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
   new: ''
-- message: restart-kubelet is not followed by wait-node
-  line: '- {do: restart-kubelet, with: {version: v1.35.4}}'
+- message: replace-kubelet is not followed by wait-node
+  line: '- {do: replace-kubelet, with: {version: v1.35.4}}'
   stage: workers
   old: |2
         - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
@@ -640,16 +647,18 @@ kubelets_change_on_drained_nodes:
   old: |2
         - {do: drain-node, with: {timeoutSeconds: 900, onTimeout: stop, emptyDir: delete, unmanagedPods: stop}}
   new: ''
-- message: restart-kubelet changes a kubelet
-  line: '- {do: restart-kubelet, with: {version: v1.35.4}}'
+- message: replace-kubelet changes a kubelet
+  line: '- {do: replace-kubelet, with: {version: v1.35.4}}'
   stage: workers
   old: |2
-        - {do: restart-kubelet, with: {version: v1.35.4}}
+        - {do: replace-kubelet, with: {version: v1.35.4}}
+        - {do: install-kubelet, with: {version: v1.35.4}}
         - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
         - {do: uncordon-node}
   new: |2
         - {do: uncordon-node}
-        - {do: restart-kubelet, with: {version: v1.35.4}}
+        - {do: replace-kubelet, with: {version: v1.35.4}}
+        - {do: install-kubelet, with: {version: v1.35.4}}
         - {do: wait-node, with: {version: v1.35.4, timeoutSeconds: 300}}
 
 waivers_are_allowed:
@@ -743,31 +752,32 @@ the_endpoint_serves_kubelets:
 - message: kubelet-via-endpoint runs on a worker
   line: kubelet-via-endpoint
   stage: canary
-  old: "    - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}\n"
-  new: "    - {do: kubelet-via-endpoint}\n    - {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}\n    - {do: kubelet-via-own-apiserver}\n"
+  old: "    - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}\n"
+  new: "    - {do: kubelet-via-endpoint}\n    - {do: prepare-kubelet, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}\n    - {do: kubelet-via-own-apiserver}\n"
 
 skipped_clean_ups_are_made_up:
 - message: a worker skips the minor version whose kubeadm removes --pod-infra-container-image from
-  line: '- {do: install-kubelet, with: {version: v1.36.4}}'
+  line: '- {do: prepare-kubelet, with: {version: v1.36.4'
   stage: workers
   hops: 2
   old: |2
+        - {do: replace-kubelet, with: {version: v1.35.4}}
         - {do: install-kubelet, with: {version: v1.35.4}}
   new: ''
 
-etcd_moves_under_a_pin:
-- message: an etcd upgrade must consist of pull-etcd and replace-etcd, or of pull-etcd, pin-etcd, move-etcd and unpin-etcd, in this order
-  line: '- {stage: pin, targets: cluster'
+etcd_is_patched_first:
+- message: an etcd upgrade must consist of pull-etcd and replace-etcd, in this order
+  line: '- {stage: pull, targets: [cp1]'
   old: '  - stage: first-control-plane'
-  new: "  - {stage: pin, targets: cluster, steps: [{do: pin-etcd, with: {tag: 3.6.6-0}}]}\n  - stage: first-control-plane"
-- message: unpin-etcd runs after this hop has started to upgrade the control plane
-  line: '- {stage: unpin, targets: cluster'
+  new: "  - {stage: pull, targets: [cp1], steps: [{do: pull-etcd, with: {version: v1.34.4, tag: 3.6.6-0}}]}\n  - stage: first-control-plane"
+- message: pull-etcd runs after this hop has started to upgrade the control plane
+  line: '- {stage: pull, targets: [cp1]'
   old: '  - stage: add-ons'
-  new: "  - {stage: unpin, targets: cluster, steps: [{do: unpin-etcd}]}\n  - stage: add-ons"
-- message: wait-add-ons is not allowed in a stage with unpin-etcd
+  new: "  - {stage: pull, targets: [cp1], steps: [{do: pull-etcd, with: {version: v1.34.4, tag: 3.6.6-0}}]}\n  - stage: add-ons"
+- message: wait-add-ons is not allowed in a stage with pull-etcd
   line: 'wait-add-ons'
   old: '    - {do: wait-add-ons'
-  new: "    - {do: unpin-etcd}\n    - {do: wait-add-ons"
+  new: "    - {do: pull-etcd, with: {version: v1.34.4, tag: 3.6.6-0}}\n    - {do: wait-add-ons"
 
 etcd_moves_a_little:
 - message: pull-etcd requires stacked etcd
@@ -776,25 +786,25 @@ etcd_moves_a_little:
   new: 'etcd: external'
   etcd_moves: true
 - message: 3.6.7-0 differs from 3.6.6-0, the etcd tag that this hop installs
-  line: '- {do: pin-etcd'
-  stage: pin-etcd
+  line: '- {do: replace-etcd'
+  stage: etcd-members
   old: '3.6.6-0'
   new: '3.6.7-0'
   etcd_moves: true
 - message: etcd on cp1 is at 3.6.5, and can only be upgraded to a newer patch release of that minor version
-  line: '- {do: move-etcd'
+  line: '- {do: replace-etcd'
   old: '3.6.6-0'
   new: '3.7.0-0'
   stage: everywhere
   etcd_moves: true
 - message: etcd on cp2 is at 3.6.5, and can only be upgraded to a newer patch release of that minor version
-  line: '- {do: move-etcd'
+  line: '- {do: replace-etcd'
   old: '3.6.6-0'
   new: '3.6.5-0'
   stage: everywhere
   etcd_moves: true
-- message: move-etcd runs on cp2, but no pull-etcd step pulls the image there
-  line: '- {do: move-etcd'
+- message: replace-etcd runs on cp2, but no pull-etcd step pulls the image there
+  line: '- {do: replace-etcd'
   stage: prepare-etcd
   old: '[cp1, cp2, cp3]'
   new: '[cp1, cp3]'
@@ -811,10 +821,10 @@ etcd_moves_a_little:
   old: '[cp1, cp2, cp3]'
   new: '[cp1, cp2, cp3, w1]'
   etcd_moves: true
-- message: move-etcd runs twice on cp1 in this hop
+- message: replace-etcd runs twice on cp1 in this hop
   line: '{stage: more'
-  old: '  - stage: unpin-etcd'
-  new: "  - {stage: more, targets: [cp1], steps: [{do: move-etcd, with: {version: v1.34.4, tag: 3.6.6-0}}]}\n  - stage: unpin-etcd"
+  old: '  - stage: first-control-plane'
+  new: "  - {stage: more, targets: [cp1], steps: [{do: replace-etcd, with: {tag: 3.6.6-0}}]}\n  - stage: first-control-plane"
   etcd_moves: true
 
 windows_open:
@@ -1008,12 +1018,6 @@ emulated_minors_are_the_hops:
   stage: other-control-planes
   old: 'kubeadm-node, with: {version: v1.37.3, emulated: v1.36'
   new: 'kubeadm-node, with: {version: v1.37.3'
-- message: 'kubeadm-node has emulated: v1.36, but this hop emulates v1.36'
-  line: '- {do: kubeadm-node'
-  two_steps: true
-  stage: workers
-  old: 'prepare-kubelet, with: {version: v1.37.3'
-  new: 'kubeadm-node, with: {version: v1.37.3, emulated: v1.36'
 - message: 'kubeadm-apply has emulated: v1.34, but this hop emulates none'
   line: '- {do: kubeadm-apply'
   old: 'kubeadm-apply, with: {'
