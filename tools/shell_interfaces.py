@@ -1,6 +1,18 @@
-"""Check the interfaces between the shell scripts for nodes. docs/internals/extending.md states the rules.
+"""Check the interfaces between the shell scripts for nodes.
 
 Run it as `python -m tools.shell_interfaces`.
+
+- A function that a file calls, and a variable that a library sets when it is loaded, must come from a library that the
+  file itself includes. Code that only actions run also has what action.sh loads. If a function chooses a library at
+  run time, including that function's file is enough.
+- Files that are loaded together define a function only once, even if its name starts with `_`.
+- The comment of a function names each variable that it sets for another file, in backticks. This also applies to a
+  `local` that a called function reads. A variable that an includer sets is named in the library's opening comment.
+  Environment variables, in upper case, are not checked.
+- A library lists its callbacks in its opening comment, indented by three spaces, after a line that contains "defines"
+  and ends with a colon, as packages.sh does. Every script that can reach a callback must load a definition.
+- A function that runs its argument starts its comment with its usage, and calls that parameter COMMAND or FUNCTION, as
+  in `# retry_for SECONDS PAUSE COMMAND…`. The argument then counts as a call.
 """
 
 import re
