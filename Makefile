@@ -50,7 +50,7 @@ test-faults: dev  ## The second part of test-slow: hundreds of simulated crashes
 	$(PYTEST) -m 'slow and not root' tests/resilience
 
 ##@ Generated files
-.PHONY: generate schema docs examples golden site recording
+.PHONY: generate schema docs examples golden site pictures
 
 generate: schema docs examples  ## Regenerate the schemas, the reference pages and the example plans
 
@@ -78,8 +78,9 @@ site: dev  ## Build the documentation site in site/; fails on a broken link
 	@tools/venv.sh docs
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
 
-recording: dev  ## Record docs/images/demo.svg from the output of the demo
+pictures: dev  ## Regenerate docs/images from the demo (chromium)
 	$(BIN)/python -m tools.record_demo
+	$(BIN)/python -m tools.screenshot_report
 
 ##@ Tests that need root
 .PHONY: packages lab-cache test-root test-as-user matrix-quick e2e e2e-tutorial e2e-typical lab

@@ -6,15 +6,14 @@ import os
 import pty
 import select
 import subprocess
-import sys
 import termios
 import time
 from itertools import groupby
-from pathlib import Path
 
 import pyte
 
-ROOT = Path(__file__).parents[1]
+from tools.picture_sources import IMAGES, PROGRAM, fingerprint, run_demo
+
 ARGUMENTS = ("rehearse",)
 COLUMNS, ROWS = 80, 24
 # Seconds
@@ -65,7 +64,7 @@ def record() -> list[tuple[float, list[str]]]:
     """Each frame of the demo: its time in seconds since the first frame, and its rows as markup."""
     parent_fd, child_fd = pty.openpty()
     termios.tcsetwinsize(child_fd, (ROWS, COLUMNS))
-    command = (ROOT / ".venv/bin/kubectl-upgrade_cp", *ARGUMENTS)
+    command = (PROGRAM, *ARGUMENTS)
     environment = os.environ | {"TERM": "xterm-256color"}
     screen = pyte.Screen(COLUMNS, ROWS)
     stream = pyte.ByteStream(screen)
@@ -145,6 +144,5 @@ def svg(frames: list[tuple[float, list[str]]]) -> str:
 
 
 if __name__ == "__main__":
-    file = ROOT / "docs/images/demo.svg"
-    file.write_text(svg(moments(record())), encoding="utf-8")
-    sys.stdout.write(f"{file.relative_to(ROOT)}: {file.stat().st_size} bytes\n")
+    picture = f"{svg(moments(record()))}<!-- {fingerprint(run_demo().output)} -->\n"
+    (IMAGES / "demo.svg").write_text(picture, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The demo leaves time to read the review, on a terminal and in the README's animation."""
+"""The demo leaves time to read the review, and the pictures in the manual show today's demo."""
 
 import os
 import pty
@@ -17,9 +17,10 @@ import pytest
 
 from kubectl_upgrade.cli.commands.demo import REVIEW_SECONDS
 from tests.cli.program import run_program
+from tools.picture_sources import IMAGES, fingerprint, run_demo
 from tools.record_demo import ROW, ROWS
 
-APPLY = "$ kubectl upgrade-cp apply"
+PREPARE = "$ kubectl upgrade-cp prepare"
 
 
 @contextmanager
@@ -44,7 +45,7 @@ def demo_at_the_review():
             until("[the fix follows")
             assert all(text in "\n".join(screen.display) for text in ("REHEARSAL", "BLOCKS", "payments/ledger"))
             os.write(ours, b"\n")
-            until(f"[apply follows in {REVIEW_SECONDS - 1} s")
+            until(f"[prepare follows in {REVIEW_SECONDS - 1} s")
             yield demo, ours, screen, until
         finally:
             demo.kill()
@@ -57,9 +58,9 @@ def test_the_review_stays_on_the_screen_until_enter_is_pressed():
     with demo_at_the_review() as (_, terminal, screen, until):
         assert all(text in "\n".join(screen.display) for text in ("patch pdb", "Upgrade of sample", "Rollback"))
         os.write(terminal, b"\n")
-        until(APPLY)
+        until(PREPARE)
         assert "follows in 1 s" not in "\n".join(screen.display)
-        assert "[apply follows" in "\n".join(screen.display)  # a countdown that runs out is erased
+        assert "[prepare follows" in "\n".join(screen.display)  # a countdown that runs out is erased
 
 
 @pytest.mark.slow
@@ -71,7 +72,7 @@ def test_ctrl_c_ends_the_demo_at_the_review():
 
 
 def test_the_animation_shows_the_review_and_ends_with_the_result():
-    svg = (Path(__file__).parents[2] / "docs/images/demo.svg").read_text()
+    svg = (IMAGES / "demo.svg").read_text()
     frames = {}
     for y, row in re.findall(r'<text y="(\d+)">(.*)</text>', svg):
         frames.setdefault(int(y) // (ROWS * ROW), []).append(re.sub(r"<[^>]+>", "", row))
@@ -83,8 +84,20 @@ def test_the_animation_shows_the_review_and_ends_with_the_result():
         if "Upgrade of sample" in "".join(frames[int(offset) // (ROWS * ROW)])
     )
     assert reviewing >= REVIEW_SECONDS - 2
-    assert all(any(text in "".join(rows) for rows in frames.values()) for text in ("BLOCKS", "continuing run"))
+    assert all(any(text in "".join(rows) for rows in frames.values()) for text in ("ready", "continuing run"))
+    opening = " ".join(frames[int(turns[1][1]) // (ROWS * ROW)])
+    assert "BLOCKS" in opening
+    assert "ledger-" not in opening  # the names of its pods
     assert "Upgraded 6 nodes" in " ".join(frames[max(frames)][-2:])
+
+
+@pytest.mark.slow
+def test_the_pictures_are_current():
+    demo = run_demo()
+    sources = {"demo.svg": demo.output, "report.png": demo.report}
+    assert sources.keys() == {file.name for file in IMAGES.iterdir()}
+    stale = [name for name, text in sources.items() if fingerprint(text).encode() not in (IMAGES / name).read_bytes()]
+    assert stale == [], "run make pictures"
 
 
 @pytest.mark.slow

@@ -81,6 +81,7 @@ def test_the_program_needs_no_python(minimal_debian: Path, version: str) -> None
     assert "valid" in _run(minimal_debian, "validate", "/p.yaml")
     assert "on nodes: host, kubelet-config" in _run(minimal_debian, "explain", "cgroup-v1")
     assert "plan --repair" in _run(minimal_debian, "explain", "guides/recovery")
+    assert "/share/docs/samples/prometheus-hook.py" in _run(minimal_debian, "explain", "guides/hooks")
 
 
 def test_programs_that_it_starts_use_the_systems_libraries(minimal_debian: Path) -> None:
