@@ -66,6 +66,7 @@ docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.plan_page
 	$(BIN)/python -m tools.rules_page
 	$(BIN)/python -m tools.library_index
+	$(BIN)/python -m tools.package_tables
 	$(BIN)/python -m tools.proof.page
 
 examples: dev  ## Regenerate the example plans in plans/
