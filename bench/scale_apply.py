@@ -89,8 +89,8 @@ def _groups(stage: Stage, targets: Sequence[Target]) -> Iterator[tuple[list[Targ
     """The targets that are not workers, and the workers, each with how many the plan upgrades at a time."""
     workers: list[Target] = [target for target in targets if isinstance(target, Worker)]
     yield [target for target in targets if not isinstance(target, Worker)], 1
-    if stage.parallel:
-        yield workers, stage.at_once or PARALLEL
+    if stage.workers_in_parallel:
+        yield workers, stage.workers_at_once or PARALLEL
     else:
         yield workers, stage.most_unavailable(len(workers)) if isinstance(stage.targets, PoolTargets) else 1
 

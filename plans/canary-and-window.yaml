@@ -13,8 +13,9 @@
 # Generated with: kubectl upgrade-cp plan --max-unavailable 25% --max-failures 1 --canary 2 --soak 10m --pause-after-canary --on-drain-timeout skip-node --drain-limit 2h --window 'Mon-Thu 22:00-04:00 Europe/Berlin' --to v1.37.3
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -42,11 +43,10 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
-    workersInParallel: true
     steps:
     - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
@@ -70,7 +70,7 @@ hops:
     targets: [cp1]
     window: {days: [mon, tue, wed, thu], from: "22:00", to: 04:00, zone: Europe/Berlin}
     steps:
-    - {do: forecast-drains, with: {version: v1.37.3, limitSeconds: 90}}
+    - {do: forecast-drains, with: {version: v1.37.3}}
   # cp1, cp2, cp3, one at a time: upgrade etcd to a newer patch version.
   # Control planes start only if all of them fit into the window mon,tue,wed,thu 22:00-04:00 Europe/Berlin, and then finish.
   - stage: etcd-members
@@ -79,8 +79,8 @@ hops:
     steps:
     - {do: mark-node}
     - {do: replace-etcd, with: {tag: 3.6.11-0}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: unmark-node}
   # cp1: install kubeadm; run kubeadm's preflight checks; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
@@ -93,11 +93,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-apply, with: {version: v1.37.3, repeatPreflight: false}}
     - {do: unmark-node}
@@ -112,11 +112,11 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -126,7 +126,7 @@ hops:
     targets: cluster
     window: {days: [mon, tue, wed, thu], from: "22:00", to: 04:00, zone: Europe/Berlin}
     steps:
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-kubelet-config-access}
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 765}}
   # Pool workers, 2 nodes (w1, w2), one at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # A node whose drain times out is uncordoned and skipped. Skipped nodes are listed at the end.
@@ -143,11 +143,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {onTimeout: skip-node}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
   # Pool workers, 6 nodes, at most 25% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
@@ -167,11 +167,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: skip-node, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node, with: {onTimeout: skip-node}}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
   # All 11 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
@@ -241,4 +241,4 @@ pools:
   - {name: w7, uid: c94651d1-db5c-4f90-a251-ea612f245d98, address: 192.0.2.107}
   - {name: w8, uid: 4d5b9691-5fc7-4cb3-a087-0af7531e0c83, address: 192.0.2.108}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNOjWCLNzRTMEFyyxLQQALjWNRDjLCLGKQEHNyYAICVVNDIWzMEHMMHCEqkEWKLEJFVCqOxEDzkjQjZOZRELxWjkBXLGBLSGFGHEXWzyCNSCKJGjVkPDFPDYAOYQETSKEFLGXJYyqNSjDBOTQJKDQLJVOLBUOFjJSqUVSYqEqHNxIOyzjFEZVVqLEqPqAYZLBExKWCDVZJWQWJNTQxzyNUqkyDDJYZYIkXMMqJzNYGCZMMTWkZNjjHBFCGQUNDWSOSAEyUJQjGEGWPWKOjEUAZMCyHNDkKyBkGEyNJDxWQByNYGKVXxTWVyqzSLUQGDKjXAFNVWNYTqqRUYCVQSIDENSDjSDNEHQxRTLIxXxjxMkMKEOOYYqjWLjIKxKxLyMCGjxEWqZUUxTJNIyGQKTqOPKZUOIOyEXXPDAYJOUHRqHLHxZjKDyqMYBLWEzyHBLQDMOMWWYGYHNRjBjCzExSGXOLQYJNzTLPPXPPLBNQqSLOjVSxCkKEJVSqNzFQLBNOCSUWMTyXLKMAJJACZWUPjMPJJNjBGBYLZWqJQxUOyBTzMzHBzqXGQqXZWkKVBYPWBZUMXYOADNULVSGPQBqxzIQDDGQAPFSqEMMUUURLIGQWNjVKCCPVHZDCSEEjTEjCMDCVBPQNSRzEOLGWELVOIYRHOUTNyCFITkSLkRRqVNAjxXSYOAOZKPjVNQFQkDEjHBLVKBMMBqEXFSkXZyOPNGKMyzFVDHRSyAjZOkPIIPEIkJQRXAMELqHHyDTFLHqKJKDLWXWVZOBVOFNWqZPJZDByFVELCXSqPQEHMBXNIBxMYNPyyRGFOKjYOExTJYWAQNXOQQWVUFNSGzJOyxqkOUYRMSHKQzqEHjTOyTzBEzGzyGTjVjVzqYBZDQCXVEyEEqqLXGDjJZVSkjNQRzOGYCJKKxXEyyEzHGDQqIWBIDMyBZXySVTIJyIYqxMUQGQzVOqGHyMZCqCHIxVTzWzyVzSLqLHEXYVKqEyMYWHBkWLzMMUSWGZCJDzJCYRWDFVKzTPWkECxROSATDkAjGGKPNAGOCSZZTUTODYGSyAEMNJIFXYMSNYKZJxGVLWIKKSJIjUWOZjkKBHATxDAOqGzYQSUqKNqkHJqNBJNBVMSqJDMByPCPFWJIFNWBXkKPqQySkqzjILTxxRONGIXELVHjzHDGVVKCyxNJRXRxVCEzqkUBVPLLkOGTkGOTTPXKBXZxTDPzPVCqIGRHECEjZJYzYZZjZBUyNUBTzVyJjkBNjHHPjVXXFzzNFPVAEOXkzxRACHFPPJCzNKjAzzUXVYRNPQXYVUGEXCYDCWELKyzqzPCDzqHNxFXXUzHxyRHMQNXZzIqOGKkENMTKkSEqxPONJQDRZWkPGPMqYXqRIXSYXHzIRTkAWZZTZDZHkXSODjUkEWIMIKOMOHqPUWTzqRZNOMTEZWLCJLGGPGIAjBDWVxTGEVyVKjMQWCqYWEHTUGLkGULIYDABNAZCRTKYCFZOBjNYLxkOOyNLHOISZZKFARCyIHMUTDkJPLMzxXOyWkONCWKLKSPqYKFYGHQqjHVTxIHxQLFLMQSIXVGqFIWFCTCyYNEGYWKPDTATGCHTkqzCkxNyGkzATECZxyDJGABRkxCNKkBCBMZWHXSySAIyRNZFkyQzALULEAWFWFHTkzTqxFFGyXZMqQZVTADZGExBZZDyDSGKOBIMFjDRTqBCZJZDMMzOPNkJGYMUMYZkBCAyEqTPkKYzNkEFkGQUAAMIqLMGkEGIUBGHXGNVWkIqYGOGYKPVXQxMWCUMEMqISzJRjWUIGUHHqGNAyyUxqyIUYqxAREJDDVNYyMJPTZDkzWHAMKjJQYGIRDMYLTyIHVOEzUDQ
+# PDNOjWGxRzRDMEDzxxPRDLOUGyZOJAqQAQUQyxyVTVjFFJNOkLVVGxIPCNxQEFSJNQqqqUVjqJzyyOAECkMMBANKxPXETxqCRAyxzqqkyHMEZKXVxQTqPAKHCASyJIQUMYyXHHSWLIMJYOJFIKByGVWNGVYHJGLSSWLDTDQqPRCLkzQDTGWHSMkTzQGQSWCIjVMEDLSTNBMqkHCHzqzJZXUHWTRDQRTOXzRzxOZRGDDYxWWSOxPTGRkJKSQLCWZECkIHGNBEDTFLEXjjJGyUJXLqVIPUBUZKSYZqPjAWRxkxzGOzNJDNFATyXEYjQySNKkLRGJjTBIjGZYJKMBFWXRWILEEkGIEzZGTUNSDjNzVGMqyMMkjNUXNWHGLGRLXGKFWVTOVCXJGQyLGRKWJLWOIFXqKDKkQGAPSZEFzqGRNHyMPFRqOKMAXkCNzLSEEEZYZCWYWYFZFNkCGEZZTUqyBzXXkXkVykTSMJCUzqLJjZjAJLKFZkSIQxDTLJNKESGVEWyCKJFMSAHTFCzUZOUqLTCqCDHTxkDNjjBqJGyRzyJzBDNNJPRIOVKLQzQPLKBLFONATLLPFYxHOLWGIBUTkDXZkqMjABqVNzJRMCRkFMYjCZXKVIIGVzAjRkjSyWLqDIjGPSxJjXZWKZqRZAkITOVkkMIJWSVWYMVCPOFXTKQAVxORVqTqNESCUUqSkAPAGMJIMjkJZjYQEYNPJDjzOZGUxNMIjNPXCERWZJNVNZzGHqBQNKDGYTBPPAqzWOYWMkAZHIIDUJUMzQxLVENWyTjOQYMRJJqjFyXWkjAzQEWKNzVFSIyqkIUXPMNqIzSROQjGBGGWLYGLXPUIEEVFPLWPNEONRUBDTGCFkLYINJIDKyBxGWSFVIRxyRkjQGYyGjAPZLkqWqRRHDOHQkWRXOBzyLkRGzJVkJzBYZODXMVyQFWJMNSUTCyWVjBJqLKQzXTWTACxROqATDkAjEGIPNDWqFBCKGKQUFXMqzkzRWSxDjqQZKQQNPJyBzBJFEUSUkWHxVVHIGIWjTEEDTWMZjLDzCUKTREAxzBPDPDYjCQKBVESqJDMGqNOPFUJQFNWBxXQXzHzVXGNxCkxxFjyFOxMyYXLBzNzJTKqqjUVIFWKyPKTyjkjQOkWxYLkzWHZQqOWFjjLOFBVXHFOjIPXkFODXKIVPQyyPXKzxZFXWkjMHjzFVUOAxRPQSPUVVDXXNkqMVUPyQPKOjHFMVRCjXXqVCzSGxqNPWFJkPxxTxyFPXRFqIxLJzOGHROHYIkBWqqyFWISZGVXEKIjyqjXAHDzNjyMyZZRPZCRPFTNPyQDGGBMTRHSHSPXPCzkZEqUUIMIKKMyFqHTXBzWKqAWWPSEZFVEFXDGSEExCFWyqxVDCxKVUZBMFZRMIPHINDWUYKAYDBFVPEjENDBIXFIGQkTPkUUxQjWOqSFTSUKBCFqQOjLGHXEPFIHHOUXZKFZSKRDNGKzPBQqBEYLNTOQXTXPVBSCHDGUxMWCYUSMLHCMqqjYTqZIqjISqjYXPGNMZPEGPGDHUEDVqGSMMDVkUZQLMGIBTWqHWKjEBDYFzEkLZBjOGRMqDIUYqqPHzOJVUjNVUFVSZESIBPAYkQHDEzjKQKJQEBVXYMGHQEJFHHNQVNYNWkETACXTJEMAJTjLqMPKHYYVVFFYGAQQYOQxjIEkICIzAODHIOxZjMUIQMOkJDTXExMYCYIUEyQTzNAkMUIPUPCMqNAkkUZMQJURqJCBGKjBWZjyGKGXZPqPYHEWxERBENQAGJTXzqBJYYTYFA

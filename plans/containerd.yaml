@@ -12,8 +12,9 @@
 # Generated with: kubectl upgrade-cp plan --containerd 2.3
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -38,7 +39,7 @@ hops:
     steps:
     - {do: fetch-containerd, with: {containerd: 2.3.8}}
     - {do: try-containerd, with: {containerd: 2.3.8}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -50,13 +51,13 @@ hops:
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
     - {do: install-containerd, with: {containerd: 2.3.8}}
-    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800, containerd: 2.3.8}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: reboot-node, with: {when: needed}}
+    - {do: wait-machine, with: {containerd: 2.3.8}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: unmark-node}
   # Pool workers, 3 nodes, at most 10% at a time: cordon and drain; keep the open-file limit of containers; install containerd; reboot; test the node with a pod.
@@ -66,12 +67,12 @@ hops:
     maxUnavailable: 10%
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: keep-open-file-limit, with: {containerd: 2.3.8}}
     - {do: install-containerd, with: {containerd: 2.3.8}}
-    - {do: reboot-node, with: {when: needed, timeoutSeconds: 900}}
-    - {do: wait-machine, with: {timeoutSeconds: 300, maxTimeoutSeconds: 1800, containerd: 2.3.8}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: reboot-node, with: {when: needed}}
+    - {do: wait-machine, with: {containerd: 2.3.8}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
@@ -129,4 +130,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNOjVKNRzNTMEFxyxLRACzEMjWzLYIPJGACqDLSZCQWRUNGZAQyQYKEBYWqMFGJKLKLVRTCzxxUPMVKWUOWOEzMFGDVqBDQMkPIZZWNDOJFWxZMPxRAYHSANGUJKVXBLCZMPAjXAFFjMEJjLTkGxZjBMDCFkZFqVVYqDqABzXYQzZGWRCXGJSITEVUKZjqGIQIZHXVWEVxURkVTZVyUMFWGQKyTYxYBOYqEMDzRqOUWJTVDANHVLLAJUAGHUMPjBEGXxBqBxKANNEqJALUYBOTEYHkTQGJBzRVDQJKKUxZRPUCNIWDDFDqCzZBGFYGNLGEQKOxIjBIMHTZGJJYJzXPHJxHZPSHARyXqHQIyENTUKVATSWNCEZxIYyzXXZKRTSNJQqBTDUjzAzPPVYUzRRCxWJQNZJODEzxyXBKOJzqIRyTxzZMZUWVHVSMYOqKxONUMMWYxHEGQNOyXjxXMDkZDMMCVqqJBHRITKOXGLxVODHYPVJCxXBjZJkNTJDQXVQkVEGOVGUUDqWVzFzMQCVCYWAyjFyYFHZNTzSXURSkkTRQQCFMYOJUSJJRjIVJkqCzHOWWKCAKVVPkKjIPGWjyDMVxYOBUJNjBSQUCqYqHRjRJNyDTFYFBXzBEPFAMPNyLBzUjxJTYFWqxzQRPCRJOFWYTFBSNyRDWQkNjyLBZWXPVxXGNPZLFMAPGZBqSxJPVNCWNLMzXXzWMIQMzqjxBBNEBCPqMkzzCzMYqJNWqAkjKSTMZYjDyCYxYYYJxGCjGBQBLxTOkOzVQQNyIOzOxyUWMUPkFOUVDyRZkDSXCDKXyXxPWGxMDRkWJSQzAVUzUSNZIFDyGzJFCIVVkEkKBWzEVBCRJNFzGqXZzyELPIBWPBMUQDRJYVQxADXUjVxMROPMQQxFqkTNqWASZyXzIYKIKVZLSRVkRjyRRMUyjzYkOYZJkUMOFLJSUBEGLHVHEFzAFJSjLOOxkUWZJqDyTDSXEQECxyqZPUODCLLQESZqVMkkDCzBxxDyJHzACxSXCRAFzJBJHKjyqSJBABqyUPLVKURDDZLLRSTUjZCNOSLyLjFPVFQzHJLLJDWULFPSjUUYPCyPNJjVWJQYJOOETOXKZQVBCqqqjTyJIzxjEKxWVEGKDKFADHjNZLUNUWAqVFPJASCCZVXXVULKAqZRNWqjkkYYZRkCTKFOHkCqGQXXHM
+# PDNOjVCLNzNTADFyxxLQQBLWVMJTzqVQBXqLADJkySjGFDyTWABSjUNRCBMREZFZLFIOJPjPOjyKIxWTULFXSFYDEkqzCIzZRGSNVkHTOyCMAAYIBGSZBQXNOPZLRMyCMFHCIQUDyPLGYLBQBSUATDGVEXPBEzCAXPzYMVBLjkSCIOXYASKTMTMXFAQNZjRjEqHxCLCZZUJGyIOExHYXzYkAQNyXIFyzzzSqIWBUMAyYWVQOQRBMWyVzIyBxkIHTHQQOKYGjNGxULWyqVFxkBXUKGITqxNRYyZzHAXYUyWEyHQOqHAjAGjKHzPEHYVIqDWWZqUGySKOXBFIzYDMyIEyMSJMXUOEMSHHOxLyDYELAHIjZKDxNCSQzPEMIzIIEXJWqkNHVTzKEJNqETKqPWJFzLkUyRCAPPRPyPISKqTNOESMDYOCLFKyZNIMRQCIKTPVjSjxQkNAGTBUTSjMzKExZqTMCFGSADNKACFYSAMUWVYOyHZEjCzHxKJPKLAWFKJVxPVkUALWSUVBZKGEAZWJUPYDqEBJVjDFCOzJkJOHRUTPXQTjQXVAIVWTJVDFBEMIWXLCLBzFMTMyYKZIWkGNyHDRFMTKUHGUTqkGJKTXEPIxVHRqzyZVLqHkQyNOqBDUqCUPYzkzUHyFXMPQXPzSjkVUIKxGkWSjZyqjANZVHzCZzxjFSQLHJWJOCMNqxRXFNMCkBRMYIqVZRZVUGzxAXSVFkDKKqWFFBOEOLJIzDNTyPOUDkIAVVYFYSAGBDAUCyPXkJKMWLHFHSRTCUzjJyNHCqLJVVPVEJCUNyISzAYXqMTAHjWqGzNXBGPRMMCkFBKEIPSOMKLLyAITWRzkCXGSxBCTWkPWIzADBTXKSCyIxjYUURQZTJKKXMHVyDxjxOJXkBKMSCDBCZXSAGHjyWFPWJBOWWMJJWIHCDDKLXRTHUUSEjNYDUXFTGLSEyXPTPqkQWBFOSYYQYqYqXLRjFWTZISUYOCzOUSAMMFzJZEHUTOxxxSFFLTCDZAZLQGkGYOVMxxqyFjFTTIBGCqyPDMIATYZPLSJPPFxTEWCHFSxXTAxMyFBFj

@@ -11,8 +11,9 @@
 # Generated with: kubectl upgrade-cp plan --to v1.37.3
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -46,11 +47,10 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
-    workersInParallel: true
     steps:
     - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
@@ -68,15 +68,15 @@ hops:
   - stage: forecast
     targets: [cp1]
     steps:
-    - {do: forecast-drains, with: {version: v1.37.3, limitSeconds: 90}}
+    - {do: forecast-drains, with: {version: v1.37.3}}
   # cp1, cp2, cp3, one at a time: upgrade etcd to a newer patch version.
   - stage: etcd-members
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
     - {do: replace-etcd, with: {tag: 3.6.11-0}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: unmark-node}
   # cp1: install kubeadm; run kubeadm's preflight checks; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
@@ -87,11 +87,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-apply, with: {version: v1.37.3, repeatPreflight: false}}
     - {do: unmark-node}
@@ -104,11 +104,11 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3}}
     - {do: unmark-node}
@@ -116,7 +116,7 @@ hops:
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-kubelet-config-access}
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 750}}
   # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   - stage: workers
@@ -126,18 +126,18 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
   # MachineDeployments kube-system/prod-pool1 (2 Machines, maxSurge 1, maxUnavailable 0), kube-system/prod-pool2 (4 Machines, maxSurge 1, maxUnavailable 0), one at a time: upgrade the MachineDeployment and wait for its rollout.
   - stage: machine-deployments
     targets: machineDeployments
     steps:
-    - {do: upgrade-machine-deployment, with: {version: v1.37.3, stallSeconds: 1800}}
+    - {do: upgrade-machine-deployment, with: {version: v1.37.3}}
   # All 4 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
   - stage: clean-up
     targets: all
@@ -201,4 +201,4 @@ machineDeployments:
 - {namespace: kube-system, name: prod-pool1, uid: 00000000-0000-4000-9000-000000000001, api: cluster.k8s.io/v1alpha1, replicas: 2, version: v1.36.3, strategy: RollingUpdate}
 - {namespace: kube-system, name: prod-pool2, uid: 00000000-0000-4000-9000-000000000002, api: cluster.k8s.io/v1alpha1, replicas: 4, version: v1.36.3, strategy: RollingUpdate}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNOjVyJRkRTMEFxqqVYIALSWPNFULGLGKQEHNSDBZAYEZECHECDSUDEZFTEZCIMJFjqOjHUXxHWTMOjSZSIyPGkFELQCITLPXjVQLCSVGHNWkYqQqyBELSIYYCkPRxNyPyKJOMFVURYAGCYKZVKOCIDSqVFOjMZYHBICRyQYqzYBSUSTGWyHPxAQGyVJJRWqQxLTFWFjZqzIHyCyVBYQKqOMNSzWHkXzzDJEHJUjKjXZqxXOWKAMRJUGSFjQQXUBYWBUJjCORFkRCZzECkIxVOVJGHNQXjLRLNEDxkPFSUMqqTNzOMjDjYqFTOkXCWQIPWXNYJqOGxqOHBRAzBWLWMHykZHFKLGyXITjVAZBCYLGxKUEWCMXCzkzSIAHOCKGIkUHMAFFyQxPVHQNzCTLMBWqNHGyCEYRPMkCILKPxIyKLYqVKBPUEzyPUFqCKOETIjGVOyTJFQFjFzINOkXLQUHyWByzOyyGCkAZQNOjSyKRJQCNDjWzBHQRJRyzUkKJkCMPOxMZOGYJNSjBJLQSqSWQYHTTTVFAZFIZHPSPXFyGSOPMWNPBUWMyZLjHYQWKBSCRxzRzELEIHyqKIZBRUARLESQRBKLxSTYVXLLHQIWxZjAWqPHHPjRXXYNJZMFkjDLEVJZBDqkKACqTNAQJxyWqINBUWAXRNTjMjIEQQKkGDkVEyHQjEkSYFkzXyJNUQQUGEyKFMTOJPxXXQAFTWNyqzDIDZZNCCJJZFyqxSAkkEzjjDBLSqAOADVBPqUPjRGSyPkLDWRRVXyFyzFjEXIEHBFyGEqqZVTARFMjZFZKVEFHQIIKLRHRVLkYLUYXBRUULBEBzEWJIxQPzIZMXKPDHFUMSkITzxXIzQLxWAWXykUSzZHkKLjKWWxyFPWOFPBJQKyLCGKjRKEQEPxAMXMjPSxATJUGETTTXFjQBLDEYJOyXGqXCNHMSAMNDjGyPxBGqTGqJLHUUSWRxyPLYIyXzYWLXQKTUCZOyzPkCXEXyGUzxYOzDPXGUGqTPNTTFTXNDOzzTDKxGEWOVSyXZqZCPDLxJNjNNGAkOqSJYRjHxNjOZzjYGUAQXLDzDWDFRCHDYFSQkIIxCOURDxDREUqMHKyWXRTWMyHWEFCzJCSTXHTUHzBjXZLEzLkFkxOIMVSqxRZLXIDXUMCVQHTFZZjNQHqXjzjMPUXjGUIWQVXyVNNOOGSGJNPSHSHSLTLCPzWjKJAJqMGYkAyLqVSzOzDSyxJDBEkOCINMGOUIAZBOjZEKSQXjUIVFOEPAGZCDIMyxVTOQTODJXCACRPZENKVyTQqSKFWTGRUZIkDITjYOAPHIDyNCqVXJIYSEjjAyIEPHSVZFSkOULqCkPUHzYVBSEVqWSUZzyzBIAkLOVAjSzOGzIFEqHLOUYqjMYEjINBCKyjyUTGTQZESNTDCxqkNRTxVyGkyJFYGTkYRFYGFLJKLLQTCQFNMVAjJSMOLYGTEKBNLUSjCESqYjYUWPHWDYNOETGkQjjLKSUICZHjqRkJHyDIGWyqRSXEOjNBHFjETKHLPRXJUZWNFAjFxOLyPQXKjOZyXYyIExjJKBJYAFUZUNJxPyUBMBXyHDDHHXSKPBKqA
+# PDNOjVjLRzRTMDFyyxLRQCzUCZGzZCHDHCAAzWYXWCTQxWXNVHUEDFXIISEGYCMSHRUTBGHzLkNHDMTRxRSOGKNjUxPAZGHCqMRzSUNGTHJIPxLXTZDVzKEQGQLVFOGDkJxxjGzBMDWUTIAWqjjxqGGKQEYEkNCRHHGDYyABOPqBkGFKXBOXXQIkHLMCUkIkIzCCXDBKjzPEXqAUFWPSFFDYTZJqPxxEPOkYqkVAjVXPJWxXWWTQjjDKUAKjECJVDNYORHCKkGEzNSXMYDMEzVJTGUUALOPWTSUjCzzjjHyVUMPUCZkGFjjAOyIZUWFPDSQRJYGYSZUMUxQNRSMkOFkORMqWGTSWVDVAZxPNVVXyNTEBxTVBYJFYQxWXILJFCHSkIODUAxCCWTTSFSzBIFNqRULIUYAWzSxFUzZSDXGDZJWDqYIzjxNHBAWkFRWFHAXGZXIMkVXNMXXUWRyAUAXCXxOqDSFRPjjXqPqAUNyRyQQOQUZHAXMZONEGOBEVxyHxQNAQFHVYZESEJNNMDVjjOIHNZIDCjSxLDWHXEKPOYCBXKRKPNYLYJVIUQCLFRZxOzTxXURTEOKWFqGFGBSAzJEMzISZzjkVkHRMyBLkURjMWIMkLPJVxJBOVqGHNLKkjxLRAPxUYAMHWBLAxIXWqVIDPNRPBOXJIqNXFqXBWHWXJqOKQRBIUTPWyHFjCJODHXDMZITJHxJIkVzJSZzSFWCDxXSUUqFVDJZKTCWUxNqTQGPxKYKINKDkXZKRVGKBEUCqPCNELSLMYPjXGHEyVDyVOxJXxXBCYRPMPZWkyBVzzFQMkEZASxkNWJIEqCNKQkyWPMSGYjNLXPLOONUzNABGUSCVREGKDDMDWFTYSxTAxKYxVDAVKkVqZGSXCYFTkNWkLVjYkqjVFqTqzIFFxURzzyULVVOOEJYyAzzzBWMXWWSMEYXMSXkFPJKIOFqJZQYRXPUkJVFICKyjQSVFyZXFJFMRNNZxYIYyWxJIEFZIGLXXVIzQjNCGLLxxUWYHzjPVqQqYPYANIZBYMXyYPSkZFHKBTGZNOALCyZTFAqQDzNIkySXZOPqYBAMWkALNxTOSESzCPWUDCZYzRZMWAZxMZZRyRQxDNMTLWIYLQXXzXPHNAVTYzxjGKMUNSMJExQFyPXMzQJMSVSLNWZFNSASLGCzFFORONKRBFZKxMYWCSEQAPTNNDOMDxULJQRNLDCAYyCyWVNqzBCOGDUkEDZXRHJRMKSSDZPIDzNSXZTWVUFJMqVCQYRLMLzKJRxxXOVZzGULzLTYSjRHFGKQPBIqQVzXJRNNzVEzQDVWWHBSQqWKUEQILFGGxWkULETZYUQVjRTkqPPVOjXZyjNGZMyKUZzBQLPJGNjYCZDQYFOGxQLFNIBTyCDSHJqLUSWBMqDYUEqqzByHWNOHUqWIVWLCCDILjGRzBSYWFCqNKUCRqPUOGPEISyqXWORPFZKVWRNMTYXHYAHyBCTJkUZHXPGFOBUFQUqDEKZYKEMZzBQBWLATQzYAjIHOkOM

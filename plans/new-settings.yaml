@@ -12,8 +12,9 @@
 # Generated with: kubectl upgrade-cp plan --reconfigure --no-availability-probe
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -50,7 +51,7 @@ hops:
     workersAtOnce: 2
     steps:
     - {do: try-kubelet, with: {version: v1.36.3}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
   - stage: backup
     targets: [cp1, cp2, cp3]
@@ -68,9 +69,9 @@ hops:
     steps:
     - {do: mark-node}
     - {do: reconfigure-node}
-    - {do: wait-node, with: {timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: unmark-node}
   # Pool workers, 2 nodes, at most 10% at a time: apply the new configuration in one restart; test the node with a pod.
   - stage: workers
@@ -79,8 +80,8 @@ hops:
     steps:
     - {do: mark-node}
     - {do: reconfigure-node}
-    - {do: wait-node, with: {timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node}
+    - {do: try-pod}
     - {do: unmark-node}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
@@ -140,4 +141,4 @@ pools:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNLjVFRNkNTAEGxzMKUJADOKYWFDFTNDHQNFISDUqCELCYOIWDBGyNUBFJjESSSOjGSBzjyZJLBLSjRkQREGFYJXRxYzkyykVExZVEHjUxUENVGOkWTWIWSTJZEKxWJNUxLyTKDQQIGzBTHqxQYjRkURMzZqVTERNMEODVxKzKxUHKTQEEHNDOyVXEAyXRHCPBGXWRyjIExTByTTYzHJMAjFRUIjySFXRWkACZjRxjjPUNKBAZSqQOILkqqkKRzAVRAOCFKBxTWDCkLVTIIERkRRjHMRNRJKCRZzFXQxPPAQNkUKVNQZVPBUWPVBkVVkLAxyVJqWDUkRFyHjjGLPBxISOPJYPEQYqOVVJjMjVkzXjPJQIBVXDDKEORAEHDKKVQqzNHYWNITMWBkSkIzCyQXAXYGjUjzDzFMHFKjJzyAQPIXPyVkLVzUKjAXxOkEkMPGqKTPRWHGUDLHKYXYKJYEQSqKXQXNCKjHXYLxOCEXWyjBEXMGjVAZQELTHMIYCSSFUNYWYzJHWUHyjXqLyGLqDKRQqZSRMJMQJUUKXTADNVKFkVyVzxWGNYByPMRBRyjTDOWPzjqSjzAkkqVNRAOSKDUEATXCyzzjyVPNFKCKLkyxMJUNBYPkWHANHOSPRBKBLjGBxjHXPADPSBXVjUqGRIRXEUqCYAHQPFWEAXHYULFxNFRVYNyBSJSTDJLTZJZXqDEGXyANIjVxyFGGICyIPAHMHqHUkEMzQMFjEGWLXqXDACIXHGNBZTRFOEOTNYqyxWyxzBKITWVIZKZUJRRJCXFSWNCVQkYXxQOjHDSYjPNQKTTJRqqMXzHGQVqJBHGJOjNRRCXqGPVXSxzYKNKLMOEHGORkDGjLQUxYIxYyCqEBIUWBPRIRAKLGzFCHxkByYHOLEXDJYFTYCIxzHjMYLDYBSJDqzEZDKDMzFKNxCVBGHGCxCNDFEBUYUEWHjMUZXQjMZRTzHZBUXWYORDXBSLHBECOZONUNVkPyOSPkANFHCIINHMJMMUZZASxRFDqMjkqjGIjXC
+# PDNLjUZxNzNTAEGxzMVYQAGxVRMKELGkCLAKCLJjMRFFBNCTqHQUIHTFIEPRISGKVYIzRPqXWJKSOUTEEPENBRIGxzPLWyzPxkCFKqjIHYIkEVMNxHzDjIVVVIJLECzOYPSXkjBCQRMDKzAkBMMZxUAxzkjEUSEBkBqANLONxPGJYUUOBAxEGjYSyKNTPQMMyCDHMPzBRTWNjjjPGqyWZLkUQHNDZVCPUCQSZMKMRDKSkxSZMOYyTGkVxWCJVkXFZLSHNGjqLjHNQAjqzPGjXMGGBRVxIYCRXRDHXJDIKMWNDTRLzDZjJBAZkJVTINVAOFWMZSLxSyETxyyFHkLNYVNDjPPJqOkTKYPkYXWKxTWISPHPDQkVPxLFBXDyHCADAVxIjESyBIDMXPGGqNIHjCVqNCNxWWyZkTIHJZTkNCqkQjCKKEVIjYjJSyLFNZjQPjyGGNYFVZVKWVPJGUSxIyDVCYZQEQRqjjXLVBGSqBMMPIEIzGqKACTUqHKUVYDIyQNFjBqZMyWqNKPUDZZHWNPyHjBqOKPKMAKRKVVJEMSyIDNWVVDkULkTxEXXEPEQqxDKTqUSzVLqjzISXxVNQQKyIJNDUqXAPzzHzIzKJkAxkxRNMxyIXPBQNXSZIyHEVYBICXYPFTYFGHVFKFqNPRLYkExKTGXZSQXCTDzZFHUDqjSZqkMxMMQRVUQOEMIMYPZRPRLAkVFINMFyqSkQCIXGGJBBTyKXCHZXxjKPkXHLzVxCKFqWjWJAzWIIVxINLJPLTNPxYBDJTXBKPVQKDDBRqYIkzTXIJjCATDGXMGxPEkyDDjxOEPZBMOQQyzSMCxTYGGTXHHXFDDAqVYYPLZJKHVAUBqkNNjIVXNjTYNRISPVHFGPJXPPSNGMFRqIFARyPjNRVOyPSAWyQKADDDBOJGRSSAjMICKTxGIKkYJBCYFyLqCyDjxyAQkQZULQCBHIUWjGykzjHYHxQGCTBEEGDVEWGKCqQNOYUVyOxLxRWQJxV

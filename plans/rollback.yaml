@@ -11,8 +11,9 @@
 # Generated with: kubectl upgrade-cp rollback
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.37.3, to: v1.36.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -34,11 +35,10 @@ hops:
     steps:
     - {do: fetch-packages, with: {version: v1.36.3, back: true}}
     - {do: pull-images, with: {version: v1.36.3}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
-    workersInParallel: true
     steps:
     - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
@@ -73,11 +73,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
     - {do: prepare-kubelet, with: {version: v1.36.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-kubelet, with: {version: v1.36.3}}
     - {do: install-kubelet, with: {version: v1.36.3, back: true}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.36.3}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
   # cp1: test the new control plane on a copy of the data.
@@ -95,11 +95,11 @@ hops:
     targets: [cp3, cp2, cp1]
     steps:
     - {do: mark-node}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: restore-control-plane, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.36.3}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
     - {do: unmark-node}
@@ -109,15 +109,15 @@ hops:
     steps:
     - {do: mark-node}
     - {do: restore-control-plane, with: {version: v1.36.3}}
-    - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.36.3}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: unmark-node}
   # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-kubelet-config-access}
     - {do: wait-add-ons, with: {version: v1.36.3, timeoutSeconds: 690}}
 # The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since.
 clusterConfiguration: {controlPlaneEndpoint: 192.0.2.1:6443, imageRepository: registry.k8s.io, etcd: stacked, etcdImageTag: none}
@@ -182,4 +182,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNNKVjLRzNTMEFyyxLRABTSGPLXVLBMZOAAqTOQIMHULCRWIEHECDQUHGZBSUZCJNIyWGULzXXRjPOWWEKVTOyyNQFzIYSAqRyDGHxzPGIONWQqjYzRDQXOTBKCZEjKXLBZVXHPVVjLAJQKLACYXWTMFQJUBONBYkVAZZQExkABxzQEVZFVDLMJzyAAxNWjKSGSGSTSVOFTLOPTNzBPQJWECVBJZkVySzyXPZOYAZNOXRVyzVNBGYyBGAFyjISCTDOYAQzHJSUXqCLXyEBxJGRYLMzxUMPXXkSIQDXjxzFIDjJxGyzOyBMGZkAzCLJVRTXZVMDTWKLWxCkHYQZVIUUXIxVHHEVBJHTzkYPBkSCjTFNCWKMMIDZRRkWYAGRNNCDCEKSZYIIWTYNPLJNBAZxRQZBFAZBNQZVHZZWGTqJWxAXGEzyDFJOMTAJOjMIjXqJSEIEJGUEWzFRXXZHkjINXIjQxUPEPjUMICDRzJVQRRUjZZHKMWQZjPOQFRKGONJCYjYRHNFqCUMFCOKqjSLLTNAjUMYBKNTAyZDUWLLAKAKRMKRHGGxTVyYKkRKYGXNjTTQAxZHjDQQMZCBKJPVMQBxLTLUVQCOGPMTFjIzjFJzTFAGxHNRzOLYTNyVOBLkNRkYUGCTXIkVXKXDxXRMUCzXykDkGHRNBLBkxxPEWNXLWQPzPAEEjPSkXCKPLFRGSLBKTXOWDGxCUXOVkxyqMNBqCyxWIxFYWJGZKLxIEMDUkyDAEBQBqyGzDqZZVSSTKRNRBHjSTqXRUqxQAMYkzMVOkOkWAxqODNIFHDjxZTXVLFBIkjKSjkGFTqOykSqZQkHYOIHPNLOFyFUykCBOQQOOBDEMBVDjXSxONWIKLWGyNykQMYUVMOLYOBFzyONBUAMGAVPJPkMNzDWVYTCLkjJzHXjHCDGqkqLGWMOABMyRQGjIkjxVKIjTYDQESzGSNzxGkjxkTNzqkUTykUUzYYXGJHxICILPCFKyJzQyPNjXQFCQMYFEGzGXKzYGSTxNZEPNEVjUJXXzJKXEXIHzxDOROZFqyHNkOHqAGTxYjUCGPHKBKQzLkYGXZSkqCxKULRRHMSLGAkHZHNEHjkkDCHLEKMxGVVTZUQUSYzqLSjkXZOqKSZOKxZkGxHJFPQDCLECxFyXTUBzTDUVOKjRTUNTAYUVqXWLVKKKUNSqJqSFAWTKDXUxHjONHBPGCHSZCxWRMPIjPxXXEyxLxFGDNBMLXVOOXQYRDKQJLDxSHzQCRSXCJFzFEEGPEBATDzYMVCFGDFJQBSBKZVRGxWzMjzDDRDUyGTjZRFYEWyWTLkzPMLYkyyxyUUIzRqJKqPIOSYXZCkzTSqKXMKJjISAPDYHLGkXKyWCFLGVOXQUOCLHZPxVYCXEYVkRBSAKVDTOAxUYEyIIHUYYqDWTBTyNRDjZYykXTEZBZMQMWAHjCOkUXCzyTGkNRyzJFXOHUqMqFTDXNAyURxyGzRODMBWDOTETZDTSQZZUzMDjRWkFjA
+# PDNNKVjLRzNTMEFyyxLQQBTSGPLXVLBMJMAAySMQINHATyRYCUyVBZGIKZGYSBCJVVRSZzGzHNxMIXLLMVjkkWIqPIYjAGLyGPPTYSLTUWHxSLqyYqPFQKKZLkFNEHJTxzYWASQHTETYCWKYGVxGXGAAYIjxCRXFWDjOAAOMyEkyBKQWGkZYEEYjkAUWjWjDYQVYZKRSxqQkRCqSXMECLHXHKTzkjHVyVVRVXjCOWzTkXLyMjMDDIMyQBEIqFTAWDQNGOUQOUKBTEyZQyZZzkFIZSSBMYPDHDKqNJPTXLxVIxVWCIFWBkjGBKPVyWUJASUBBZXYRZXqLxJNRyQHKLWkBZQMJGLKVPWTLVxDSHTJDWOMxFZGyQRSKKJLLHyBRYjYTjEFNATETDKNSVTQTJGIAQLWMIOALPxZBjLBxVkBzMJzjNMTLRDSZNNRCMLXUSxqxDXPjFYEIQzYjjFUIGkXUxMEzJyCLBIqRJSWAHAZWPFyOSRGLxXVDGNDYFLPIRSJEISjWYNzZLZHMDBIULOLNBRZXQjUKYCONXCUZHWUZLACRTUGVRByRCKKzyDOqkGIkNKKHXAZZSAJHBAJYFKGjRkqXBWJABUZqHjGAJLkRjPKXzjZAFVNYyPyKxUkHJUYEZUqYYKRVMSUyWXPSHKyYWqzyUYMBJACAPzVkIEZkJxHkDUYHCMNNWzSLHLERCQkPLPWJjFGPLOTZDVTKXNJBYGyXQZUFMFSTjXLExQjHxOyBUzAqZYPGQLUqVXDSPLqyVQIJYHGzHLAVXEZEETOGOyyUjJNTRZOJkWEzGOTyjMRBIIOyVkRCXLKSzZSkDXEKLDNTxNkBCZyyAKkyCYTCHPyMXVKOPCGqxyzJKWFWFJVZzIGzFMTEFWxzJzByWHJXzIDDHLCEkRNjQRPKZzYKVIOEDSHPORBQXPWFkRPWzYxODUDGEkjzkLNSVyBzFLLkKxHykCOTKkCDjLPqPBDRBkLJxXXQOLRTXYDkkNKORHLYRMFBPQEHEMGzZHGHPEOCjWWZYCKMEOUAMRyRyxCCXQkAUWLOOyHGqUUyYAxIYLyFVPQRCSLWJIFHWyMINEWUXXVxFQWIkUYNFxJBCPTVyXYyTYqDUjyIRIMIzWVSOVSDPGzkNVPxKQFjkSWjjGQPBIjQNRTGBXJLyVLxBSUWkCJEOGQVFGSDZZWXCFWTGUABxETMUEkzzkMOPVRYVYPBVyOMJzBXXVQxDqXEPqNFPqAVDCEDMSJXHjHTMLqAxzjqODLyBEGQWQAJzBkZVxxBVINFYXDIyQyOjLTjUFKOEXOSICIAMZjVEHOSCTVRByLCDIOxCHECEREFRTxXPXKSBSZQZqAYNCBkjFVHRjFMBYAkkBkkHxExFxMUGjSECHHYDMPIKUyjRCTHDQBRTXYyEHZHVQMEG

@@ -11,8 +11,9 @@
 # Generated with: kubectl upgrade-cp plan --to v1.36.8
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.36.8, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -34,7 +35,7 @@ hops:
     - {do: fetch-packages, with: {version: v1.36.8}}
     - {do: try-kubelet, with: {version: v1.36.8}}
     - {do: pull-images, with: {version: v1.36.8}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1: back up etcd and /etc/kubernetes.
   # As long as these backups exist, `kubectl upgrade-cp rollback` can undo this hop. Data written after the upgrade is kept.
   - stage: backup
@@ -57,16 +58,16 @@ hops:
     - {do: install-kubeadm, with: {version: v1.36.8}}
     - {do: kubeadm-preflight, with: {version: v1.36.8}}
     - {do: replace-control-plane, with: {holdConnections: true, version: v1.36.8}}
-    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.36.8, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 1, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.36.8}}
+    - {do: wait-control-plane, with: {version: v1.36.8}}
+    - {do: wait-etcd, with: {members: 1}}
     - {do: kubeadm-apply, with: {version: v1.36.8, repeatPreflight: false}}
     - {do: unmark-node}
   # The cluster: wait for RBAC access to kubelet-config; wait for CoreDNS and kube-proxy.
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-kubelet-config-access}
     - {do: wait-add-ons, with: {version: v1.36.8, timeoutSeconds: 630}}
   # Pool workers, 1 node: install kubeadm; prepare the new kubelet and its configuration; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   - stage: workers
@@ -78,8 +79,8 @@ hops:
     - {do: prepare-kubelet, with: {version: v1.36.8}}
     - {do: replace-kubelet, with: {version: v1.36.8}}
     - {do: install-kubelet, with: {version: v1.36.8}}
-    - {do: wait-node, with: {version: v1.36.8, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.36.8}}
+    - {do: try-pod}
     - {do: unmark-node}
   # All 2 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
   - stage: clean-up
@@ -113,4 +114,4 @@ pools:
   nodes:
   - {name: w1, uid: b4dc1bc1-ce12-4d28-b06f-ea51c836fb6e, address: 192.0.2.101}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNLjVSLRzNDAEFyyxLUIKzVQjLTYCAQUROLVjVBUxLHkKEHVKDYSMYBBMTzNWQOCSWzNPkXCJBAVWOCQJKPLjGJPTZZqkyCSXPCkXTYDZWEASGIQQKGxNzQTjkEMOCqPAJMDYVYjZFQGOJSVjMTMKWDSGDRWNFkFzEFLFOkQULTZEqBSXJLMMOEXTBKQqXBNWBPWjDjDyIqJqqqHKyOPkOkHJMGFKyxxCkjzBNHBVVDBWAKBEBGNCMORSBZJHMIXkJAHZOCOOTDxjEBzNMHCQUHkXNTVVExqXDPMUjOVYFXIzGFGTYHLYkWqRWYKWjRRjKIGFNKxJBXWzRyQUqkGYzLHJBYTkTKRSXKKZFCXTGQzLERNGKkHDEKFVCYKPOSqBRSjDHGzOGDWXCzWCGBFKXVWBPDzOAOPZPCRRQyYWUCJyLLCHkJxHAREBXXLVEURqDMIGJFTGLHBFGWNPXAUYNMHPCxxjVqASZWNFOKOFIGWUMRBxVFDUjXZDFjWyyUxHJzYYZBYVZHLzKEjBKEXYDYUYKCWJPTAxKVLSAxDGYzWRUPXTLYYkSBXAkLkKyDNAITPNPDCRxDELZFSYMYDGWNHxJSPUCjxkHHUGDZPUOjTWZAFUHOkVGVUCBzjqCATYZjVVDQECqKYjIOZSCZCjGTxDkLTKKEEGLAYOCHNPzZMkzHqZBAUTUUVBVNPMzAGTZIPAxqKVTEkODBVRHVUKOZPqyXQLzBjykjVIkBJHQMAzzkDqDkYYyzTMEyyMGyWzRIxYxqAVkzXZBXHRCOZWXLWykyWyjkzPBkUFNCAJqUFMSXBQRKPYjYWGLQJzAPBkLMDxHFAXNAQVOkzkIFFYDqQVyGkjqSZQYyzLVESPyWxFYGPkDOGLEOxYNFTNZFxEGOESJUTMLKkMGzYUjMXqxZDqDPGUzRXCxZZLBBFONqqEZyYNURQDqUDZVWLjRSTXGXCVXAMRzOZkVBLWkNUQGDOFUqFCYYRPMDzKZRxZUOUUyDKLXjWXBLKGqTIKHqFCSPBTWDkKZzWGNVWLBCTMjLUMRMDBGHzQyKEINVGTDWIHTFGPzkFWUHYkqFOWFGSEHXqESOUBKQPQjXySRqIXLNjCTETAJyBqZxYWZjJLBKNPQzZXZCBBUXTzDHJSOSRBHSMILELUzYQHLMDLZHQOXRAPyCGGTXQQYxqERABEFUBDHOPYByyJQEUA
+# PDNLjVSLRzNDAEFyyxLUIKzVQjLTYCAQUQONUVJLxWUjWPSOKUHRGZYCCZHOZWWOKKjOFPkXSIGSSZALBODzNjEJXxqXxzRGLTUykYUNqzASGCAJTGIMEkIXkkJqMCEHBNHSEWAqjxxGSICHYYjxGRTFHDZPAEONyYFXEVPFOkQQKOkSWBJNUNUOTBLRQVJOXTDyANUjkZDGJqJqUzkOOyLkWYHJNWGyNkXLPJqFUqGWUMGYDIEQEZUJRjOIHFExNGRqYGUNXWXRxQEQCXSqEqxGYkRjzkyqUyFJHNxQGNNYPOULjTCHVSRJSUBBjXZRBVyNkJBRyIkMFLNIMjVMSCSVyWUyqxWHGBTkMkCxMqUNCXMMjGjZITEUjzCYCNJSVVZJMUPTUWUHAxyqVCGBFLzVWBHxzOIOPjOCTyQZYWUPJPGPETBUEGIqEkJAOqSGQCyDMTWTEXRIKMjKGIWjDQWXxLXMGFOCLBkYZPJWPAEWNTJKSXRjBJNCUIMDJCLGPSIJOFqPUKxUzNGHIKFOLjXSYEJZSJLQHTIYVFMSzGOjUKXERjONQZZCRyyNPHDOICqLNPELjNUBCVqNqMMHUREXCLFYYQGNQMzxCJyQLJXEyRQYGVOUCqAPzNXNFTCBLIOHVKxLYEOHXCSATYZyVVqQCZONNRAGOODBQkJRkXRWkySRRASQHTWRkKzVLXMFHFJYQEZFVLNPKERYRXyCDHJkIENONyVESWJPkVkxyQJHqzNLHIGZMBAOzSkzzEPGTXjFxLLOPOJFzCZkZTZRVXHVzRXxJCFEyRRIEqOjPAKXXKNOzxQAXkKDyWjUAQIqHkQNQGSRkykjXYzDqFDKKEXZBLqxVVRFXFSNqTKJXPqzjNQNzSGMOWIqkUjLNkSFUQZYQJyRNRNLJRSyYXJCZTzHPYMMZDyNqNXCLMSGTZWDUTzYBSTWCPFYySZVNJROjPMRYZYFJkTIPYPOkKDVKGkIKQWUjyARMMIzWJkPRQxWCyTIOTUUHFLLEUVJOBUFDyCZJXTJLCxUyPxDKZLDQZNWNFKCJGHQTCPUMNBSSkTJRTFDNTTJzPyWOkyCWLGTZADTyCJHjBPAPQjXyRDqIXLNjCTETAJyBqZXZxTUKCCEjzJzTLSUCDBPHyGWSxxFCGPUYQWIXJqZAEWYGTSPCxHCAzqMONHOLAjNqEBABEFUBDDOPYBjFyzxIE

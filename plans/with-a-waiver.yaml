@@ -11,8 +11,9 @@
 # Generated with: kubectl upgrade-cp plan --to v1.37.3 --waive 'cgroup-v1=nodes move to cgroup v2 in the first quarter@until=2027-03-31'
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.2"
 cluster: {name: sample, from: v1.36.3, to: v1.37.3, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f}
@@ -47,11 +48,10 @@ hops:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
     - {do: pull-images, with: {version: v1.37.3}}
-    - {do: take-pod-baseline, with: {required: true}}
+    - {do: take-pod-baseline}
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
-    workersInParallel: true
     steps:
     - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
@@ -69,15 +69,15 @@ hops:
   - stage: forecast
     targets: [cp1]
     steps:
-    - {do: forecast-drains, with: {version: v1.37.3, limitSeconds: 90}}
+    - {do: forecast-drains, with: {version: v1.37.3}}
   # cp1, cp2, cp3, one at a time: upgrade etcd to a newer patch version.
   - stage: etcd-members
     targets: [cp1, cp2, cp3]
     steps:
     - {do: mark-node}
     - {do: replace-etcd, with: {tag: 3.6.11-0}}
-    - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-control-plane, with: {version: v1.36.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: unmark-node}
   # cp1: install kubeadm; run kubeadm's preflight checks; cordon and drain; replace the control plane and its kubelet in one restart; kubeadm upgrade apply.
   # kubeadm first writes the new files to a temporary copy. This node's API server is down for a few seconds while they replace the old ones. `kubeadm upgrade` then finds them up to date and runs its remaining phases.
@@ -88,11 +88,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: kubeadm-preflight, with: {version: v1.37.3, ignorePreflightErrors: [SystemVerification]}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-apply, with: {version: v1.37.3, repeatPreflight: false}}
     - {do: unmark-node}
@@ -105,11 +105,11 @@ hops:
     steps:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-control-plane, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: wait-control-plane, with: {version: v1.37.3, timeoutSeconds: 600}}
-    - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: wait-control-plane, with: {version: v1.37.3}}
+    - {do: wait-etcd, with: {members: 3}}
     - {do: uncordon-node}
     - {do: kubeadm-node, with: {version: v1.37.3, ignorePreflightErrors: [SystemVerification]}}
     - {do: unmark-node}
@@ -117,7 +117,7 @@ hops:
   - stage: add-ons
     targets: cluster
     steps:
-    - {do: wait-kubelet-config-access, with: {timeoutSeconds: 120}}
+    - {do: wait-kubelet-config-access}
     - {do: wait-add-ons, with: {version: v1.37.3, timeoutSeconds: 690}}
   # Pool workers, 3 nodes, at most 10% at a time: install kubeadm; prepare the new kubelet and its configuration; cordon and drain; replace the kubelet; install kubelet and kubectl; test the node with a pod.
   # Meanwhile, the next nodes run the steps up to prepare-kubelet and stay in service.
@@ -129,11 +129,11 @@ hops:
     - {do: mark-node}
     - {do: install-kubeadm, with: {version: v1.37.3}}
     - {do: prepare-kubelet, with: {version: v1.37.3, ignorePreflightErrors: [SystemVerification]}}
-    - {do: drain-node, with: {timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, unmanagedPods: stop, unfinishedWork: wait, keepMajority: true}}
+    - {do: drain-node}
     - {do: replace-kubelet, with: {version: v1.37.3}}
     - {do: install-kubelet, with: {version: v1.37.3}}
-    - {do: wait-node, with: {version: v1.37.3, timeoutSeconds: 300}}
-    - {do: try-pod, with: {timeoutSeconds: 180, everyWorker: true, final: true}}
+    - {do: wait-node, with: {version: v1.37.3}}
+    - {do: try-pod}
     - {do: uncordon-node}
     - {do: unmark-node}
   # All 6 nodes, control planes one at a time, workers 2 at a time: delete old images and kubeadm's copies of etcd.
@@ -198,4 +198,4 @@ pools:
   - {name: w2, uid: b186077e-3467-423e-8705-36771afc60c6, address: 192.0.2.102}
   - {name: w3, uid: 5b4724d0-ad6d-4cbd-8ed4-38b16e03a989, address: 192.0.2.103}
 # Compressed copy and checksums of the generated plan. `show` uses them to list your edits:
-# PDNOjVjLRzNTMEFyyxLRACzUMjXGLSJPDHIKCLLSxCQWRUFEZUQqRAJCQqkGWSSUFDFKxMOYzzPKCLDkNVMxNWSJBKjEALqGIXHHWPTyDRZFHkAWkqIkEZLKAOkPIzZJPHRCXYHLAXQUWjxKQJXEMAxSVZJGAITkMOWUCKPSyHOjqxEQzUAVMSOFTFJSNzZUEALFQjPSAXEYkAESMRTAHREZYYFNTBCEqXCKkACIMVFUOPSXZQxLAAjSqVHOSBLZBCBXARUDRBDKHBkHBSBWkGGSFRKVVOOxQIyGkLLSWAQBUXOAWAVJNFQJUCyKBBJVFEGAQYHUXNkqATJOGCyJCNxQGJCZHDxUEZNZBTPIGGNDqRVYIIYKZzPXVTqSqHKkIIWykZPLVqCSSLAUZRBLkCBKZQXMDILRUZjkHBFkzAARRPFTjVAYxOKzOOHNUYPTRVjSUGWLOVWQLOUWqDqIUFUMVyyxWAOZFKkqEHDxAyKCyYATkLZzHOMjWMxyUGxBYHOjYUjULJJZLXPHQyWYCFSGjAKIXLKVBZDUjCqzFNSUDkBTNkjNUBNDTCOWQVzNEMXRARVqBDyUzxFJVyBFjFNLjPYHNOqTYCzAxUGXOJAjFRzJqNUEJAkWNQURNOZKNjFjUKqAXVzEyCBPOUyPUxCWGHyyKLTxXMIxBTQjJUFqjTWjyCNGGjJMOBLLULWzPUPAyySULCTPFqTGPyzCUNEDFRCkSLyPGxRXMTJxOyjOBCFIjKGMGyPNXONHkVCAGZZkPFDOPKEzjWXVZRJZGFkjNPFVMyJLqSLQMyEKHOHyBXSyLSVQNxWFqGMjCDJDkxyKQGkZERGJAWRNKzLSSZCAjQZEOJFqHVEPNMLykNGYkHBjxjLQFMVzkjVQYTHFRYCDjCqDYAZkyVFZFJLSAPQYXPPNOHVPDKAOEFzWUyYTLqMzyDGAKIHOHIOOOHJyBPYCNDNPOBkDHHFYWHBOIXKxHxjIyFMFkkjXJkWYLXCCBUZFkQHFTAjXWMyqzMXLFSkzQyyPzAzjYMFYKqqzYWZDzJzjRzNDKDVYkyxLHDRDUCEZCDKOIFxYqOxEFIxWAxNXLqWNNTSOWJyVSIZMxIJMXOVNJOHJZHHLKUBURUXSNCRNAKUyHPTkFKGNDRyxQNkQJZXPPEZxEjSUDYCxzzYkRkIGCYTkNWVPZTjqBHkYxRxHQWxUPkzySPWjOOMqVGHzFxMLqVBYkETxJIBZYGTSUjxzHjZkWDLYyEyHqxJEqLyHkZXzBBBZTDXLzCZWZJKOLjNMKWzSZSZKINZZIPDEzCEPWqMXRSBJITySJHjOBVqjWOPLBqJYBABBDVqLYxVSkCOSHCFLTGEzFqHZXNYULUMSkSTEDkZRSTGDJFFyRyEyJVCCYJZMSCZCLMEzMMIYAWMVEVyCMZYANFMMXyDkWzAXPGKMqIqZPMIIJzRzkKPGTTFNMISJZTSQJZBEXAVDCkBYzjWjPyBXXEUIZSSxGKJECFEKPGHVVzMSzMGQUUZKMzWCxCLEBQYZzqHLDIzKORCAHSHxEWOQFzkLGNzyTYWZGKDAIEOIxWJyOXFVPyHWqjXLEUBGWGCIBBZJxQWZjJCREjJEyZRCBXCOLVQQMzOSJYXDOHEFFWNZDUTKGKIjTZFxNOIxEVGMRSJqqVxyHHTCZNSBVSUAYUYXWWIjGjWDXXFCXMqJIDBAxLNAkEZRSNZTCSkZjxXOkDGNILCNxXqkZxNJU
+# PDNOjVjLRzNTMEFyyxLRACzUMjXGLSJPDHICCLKSECTSxGVWSqQAPCQqkKCCTENFFBXYkRPyyqHGLWNRNTMkCNjIjFBSzBSFZkZZXDyDEEkXNOzYQGIGPJRWqCVPBFqSCyzAFPSyCCzHJJVWOQZRVEDVTUBRHRLkqqGEVEKPDykZLBzCJxYEUKWOXQZOLZYBOHACUUZOJBUQIVFEGANSBXVUKkECMJVKERzAKRBKKxqzEVyNTQDTOIDVxGKVxEEHHCFGONCKNAZHUyGFGDMIMKONOKSZLXZOZDFkGUYyCZCKGCYYjZkOTGAAZIWkLTXEGAQIBULPHqBDPJOAyBDMDQGKkAkBzjKMWEQJXULDGJyUYqEFMBMLXkjZzNOXTNUEIYxMQNjzBNRBjWHGUBMUIFPGSkQNCOGTXJOXUNTORWQHjKEzTDBVLQBMXSVjDOzkZkzVUqVUCjkqXCEkNUyTKWALBRCYFZZLNIMVzBZQAkSFTyIVqYOCVIQCUBWjRLxPLUjyzNRUCRDIHPjZYzLFUUjVkTTYPLMBLIRWRDXANNKqEjZPKAKLGEFHNByyEFXJYNWRYzUSZxLUAjBCBMTPVYyCjIGxBkDSIGJMPjPDNBCKHVqTGBZMJLxWNqHWBJyzBUQQOjIqTQRHGqHJTVRPVkIyIMAZDMWyDFGjjZRFPSWSIByHEEVMqKWzqzxZVRxxDYKYxKNSXLMVyAEFCZIOIKHXyZyAXZWWGRjIOEqCEFzTJYyQQWzKzVQHBXWFPzQWxCTOOkDOKQxZxWVqjDNjSkCxTjCPZJIAUGEXKIxYWqLJPUGAXJqGYJxUxWqTOHyTKYPFWISIVWLKXSjNMFANJMSEEYyOjJNPyXjVGNYNOOXFLqJOIZkqWEVMkjTzCDOONkTAANjOTDPJJxqQGNVzLxQKkQEAjMDzQANyTQkUAWkkHTPAXXUkVOPWDXByqCLMkPZLWFMGkCqZTzQNGLzMzETTSZOIkyqkZkSGLZRQEGUCTTyIYJjYjRWxCVBDJSNXjNCqATxKEVSZYQjVyWQxJOVZSKOVOBMYkIPWNNDJPJkIDNYTjNUjYLyWDByxRXLkFzMNyzqUxWIKQULZCTyzQXzAzVzBNyWjLTkHjWzQXVJyCqNWyzUNjzYqYPEIHIzEDWTyOMVXHGzAMSTjHkZHkBYJPXXyVEBHSNqHZDVKXEDLAHqjWHxJPYyXAjTNyPFGVKxEBEqUHQKPQkXZNGNYkIUqJzZETqQQjkNMHGFRyEqIUIURGjFYOWZqJPZDISNZTBkZPBzNOOAjxDAWKUkEzyIMUkYyIRHIyCCMWRBKEqWJFqSEMAkxRKKSCVjZDqMZTQAyIqJDCPXLJFUAKUkETZjqUYRDxDXXqyTCTVFOCHEVELRHEATxCRMJMHNYJHjCBxzFyCTLKTUkHEMMSJMMZLxIGWHZLXyATJFHTYxWLERFGSHZQRPxMCBZMUBNEyMSZyROWYSNZFzGPSZMRFMJJRTDWZFxkqIVHYkkTLYxKRMSUIPCOEHDWSjHJFKJTZETTHECGqNyGXCOCLjLzBqBZMjqyZXMPWLIRKDOPEXVNYTRSEkSGLHzTTTYxCAVKNUNMXCNFFDxLENLMJAyHjRkWNEWBQQOTWqNWMYZGqZRZNqxykXDRTGWFZGyHqMMBzAQ

@@ -11,7 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 # krew requires a licence. The schemas are for editors that are offline.
-ADDED_FILES = ("LICENSE", "schemas/plan.v1.schema.json", "schemas/policy.v1.schema.json")
+ADDED_FILES = ("LICENSE", "schemas/plan.v2.schema.json", "schemas/policy.v1.schema.json")
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 

@@ -38,7 +38,7 @@ class Finding:
     diff: tuple[str, ...] = ()
     """the current and the future values, formatted like the output of `kubectl diff`"""
     losses: tuple[str, ...] = ()
-    """the names of what the run destroys if this finding is waived; its check needs `waiver_destroys`"""
+    """the names of what the run destroys if this finding is waived. A plan limits the waiver to them"""
 
 
 type Judge = Callable[[Facts, CheckContext], Iterator[Finding]]
@@ -65,8 +65,6 @@ class Check:
     """kubeadm's preflight errors that steps ignore when this check is waived"""
     waives_warnings: bool = False
     """a waiver also accepts its warnings, because kubeadm may turn them into errors"""
-    waiver_destroys: bool = False
-    """a waiver lets the run destroy something, so it covers only the `losses` that the plan lists with it"""
     blocks_only_before_start: bool = True
     """its blockers stop a run only before the first change, because a partial upgrade would be worse than continuing"""
     all_nodes: bool = False

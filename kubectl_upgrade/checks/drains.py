@@ -158,7 +158,7 @@ def _look(budget: Pdb) -> str:
     return f"find and fix the cause: kubectl -n {budget.namespace} describe pdb {budget.name}"
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pods"), waiver_destroys=True)
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "pods"))
 def unmanaged_pods(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every pod on a node that will be drained has a controller that recreates it.
 

@@ -132,7 +132,6 @@ _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
     reads=("kubeadm_config", "nodes"),
     on_nodes=("rendered", "flags"),
     only_upgrades=True,
-    waiver_destroys=True,
 )
 def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """An upgrade does not lose manual edits of static pod manifests.

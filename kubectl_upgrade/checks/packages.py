@@ -88,7 +88,7 @@ def _packaged(facts: Facts) -> Iterator[tuple[NodeObject, System]]:
             yield node, system
 
 
-@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "changed_files"), waiver_destroys=True)
+@Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes",), on_nodes=("host", "changed_files"))
 def changed_files(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new packages do not overwrite any locally modified file.
 

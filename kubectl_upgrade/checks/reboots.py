@@ -26,7 +26,6 @@ class _Problem(NamedTuple):
     reads=("fail_swap_on", "nodes"),
     on_nodes=("host", "kubelet_config", "reboot"),
     only_reboots=True,
-    waiver_destroys=True,
 )
 def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node keeps its current configuration after a reboot.

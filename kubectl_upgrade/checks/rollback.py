@@ -31,7 +31,6 @@ _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kube
     reads=("nodes", "kube_proxy", "config_maps", "kubeadm_config", "add_ons"),
     on_nodes=("rendered", "saved_config_maps", "kubeadm", "kubeadm_objects"),
     only_rollbacks=True,
-    waiver_destroys=True,
 )
 def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """kubeadm's ConfigMaps, its add-ons and the manifests have not changed since the upgrade that is being rolled back.

@@ -31,7 +31,6 @@ _KUBELET = "the kubelet's config.yaml"
     on_nodes=("kubeadm", "kubeadm_objects", "kubelet_settings"),
     only_upgrades=True,
     reconfigures=True,
-    waiver_destroys=True,
 )
 def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """An upgrade keeps the operator's settings, and does not recreate add-ons that were deleted.

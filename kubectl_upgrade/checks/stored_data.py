@@ -29,7 +29,6 @@ _FIX = (
     on_nodes=("flags", "rendered"),
     only_upgrades=True,
     reconfigures=True,
-    waiver_destroys=True,
 )
 def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new API servers can read the data in etcd.

@@ -135,7 +135,6 @@ _REJECTED_BY_SOME_RELEASES: frozenset[PodTrait] = frozenset({"restarted-containe
 @Check(
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("nodes", "kept_pods", "pods", "volumes"),
-    waiver_destroys=True,
 )
 def pod_readmission(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """A node is drained before a restart of its kubelet that would fail one of its pods.

@@ -3,8 +3,8 @@
 import re
 
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
-from kubectl_upgrade.model.names import POLICY_KIND
-from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND
+from kubectl_upgrade.model.names import POLICY_API_VERSION, POLICY_KIND
+from kubectl_upgrade.planfile.plan import KIND, REPAIR_KIND
 
 _KIND = re.compile(rf"""(?:^|[\r\n])[ \t]*["']?kind["']?[ \t]*:[^\w\n]{{0,80}}{POLICY_KIND}\b""")
 # every plan has these fields
@@ -25,4 +25,4 @@ def is_policy(data: bytes) -> bool:
         return False
     if document.get("kind") == POLICY_KIND:
         return True
-    return document.get("apiVersion") == API_VERSION and document.keys().isdisjoint(_OF_PLANS)
+    return document.get("apiVersion") == POLICY_API_VERSION and document.keys().isdisjoint(_OF_PLANS)

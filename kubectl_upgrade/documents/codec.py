@@ -148,8 +148,7 @@ def _kind(hint: Any) -> type:
 
 
 def _object(cls: Any) -> Decoder:
-    fields = {key: (field.name, decoder(field.type)) for field in fields_of(cls) for key in (field.spelling, field.key)}
-    known = [field.spelling for field in fields_of(cls)]
+    fields = {field.key: (field.name, decoder(field.type)) for field in fields_of(cls)}
     required = [field for field in fields_of(cls) if field.required]
 
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
@@ -160,15 +159,12 @@ def _object(cls: Any) -> Decoder:
         for key, part in value.items():
             if key in fields:
                 name, decode_part = fields[key]
-                if name in arguments:
-                    both = " and ".join(spelling for spelling, (other, _) in fields.items() if other == name)
-                    problems.append(Problem((*where, key), f"{both} are the same field", "keep one", in_key=True))
                 arguments[name] = decode_part(part, (*where, key), problems)
             else:
                 problems.append(
-                    Problem((*where, key), f"unknown field {quote_value(key)}", _meant(key, known), in_key=True)
+                    Problem((*where, key), f"unknown field {quote_value(key)}", _meant(key, fields), in_key=True)
                 )
-        missing = [field.spelling for field in required if field.name not in arguments]
+        missing = [field.key for field in required if field.name not in arguments]
         if missing:
             problems.append(
                 Problem(where, f"missing required {'field' if len(missing) == 1 else 'fields'}: {', '.join(missing)}")
@@ -194,26 +190,19 @@ def _mapping(value: object, where: Where, problems: list[Problem]) -> Mapping[st
     return value
 
 
-def encode(value: Any, *, for_review: bool = False) -> Any:
-    """Convert to plain data. Fields keep their order, and those with their default are left out.
-
-    `for_review`: include defaults that a reviewer should see, and use each field's `spelling`.
-    """
+def encode(value: Any) -> Any:
+    """Convert to plain data. Fields keep their order, and those with their default are left out."""
     if isinstance(value, (str, int)):
         return value
     if isinstance(value, Version):
         return str(value)
     if hasattr(value, "to_plain"):
-        return value.to_plain(for_review=for_review)
+        return value.to_plain()
     if is_dataclass(value) and not isinstance(value, type):
         parts = ((field, getattr(value, field.name)) for field in fields_of(type(value)))
-        return {
-            field.spelling if for_review else field.key: encode(part, for_review=for_review)
-            for field, part in parts
-            if field.required or part != field.default or (for_review and field.shown)
-        }
+        return {field.key: encode(part) for field, part in parts if field.required or part != field.default}
     if isinstance(value, tuple):
-        return [encode(part, for_review=for_review) for part in value]
+        return [encode(part) for part in value]
     return value
 
 
@@ -223,21 +212,12 @@ class Field:
 
     name: str
     key: str
-    """camelCase, without a trailing underscore; digests, checksums and JSON use it"""
-    spelling: str
-    """what is written for people to read; `key`, unless the field has a `field_alias`"""
+    """camelCase, without a trailing underscore"""
     type: Any
     """without None: a field that is None is left out"""
     required: bool
     default: Any
     """MISSING when there is none"""
-    shown: bool
-    """written even with its default, so that a reviewer sees it"""
-
-
-def field_alias(name: str) -> dict[str, str]:
-    """Metadata that gives a released field a clearer name. Documents may use either name, with the same digest."""
-    return {"spelling": name}
 
 
 def camel(name: str) -> str:
@@ -255,9 +235,7 @@ def fields_of(cls: type) -> tuple[Field, ...]:
         default = field.default if field.default_factory is MISSING else field.default_factory()
         hint = _expanded(_without_none(hints[field.name]))
         required = default is MISSING or _is_constant(hint)
-        key = camel(field.name)
-        spelling = field.metadata.get("spelling", key)
-        fields.append(Field(field.name, key, spelling, hint, required, default, "shown" in field.metadata))
+        fields.append(Field(field.name, camel(field.name), hint, required, default))
     return tuple(fields)
 
 

@@ -68,18 +68,13 @@ class Definitions:
 
     def object_of(self, cls: Any) -> Schema:
         described = descriptions_of(cls)
-        renamed = [part for part in fields_of(cls) if part.spelling != part.key]
-        properties = {part.spelling: self.property_of(part, described) for part in fields_of(cls)}
-        for part in renamed:
-            earlier = {"description": f"the earlier name of {part.spelling}", "deprecated": True}
-            properties[part.key] = self.of(part.type) | earlier
-        required = [part.key for part in fields_of(cls) if part.required and part not in renamed]
+        properties = {part.key: self.property_of(part, described) for part in fields_of(cls)}
+        required = [part.key for part in fields_of(cls) if part.required]
         return {
             "type": "object",
             "description": inspect.cleandoc(cls.__doc__ or ""),
             "properties": properties,
             **({"required": required} if required else {}),
-            **({"allOf": [*map(_one_name, renamed)]} if renamed else {}),
             "additionalProperties": False,
         }
 
@@ -90,12 +85,6 @@ class Definitions:
         if not part.required and part.default is not None:
             made = {**made, "default": encode(part.default)}
         return made
-
-
-def _one_name(part: Field) -> Schema:
-    """A field with two names may be set only once."""
-    names = [part.spelling, part.key]
-    return {"oneOf": [{"required": [name]} for name in names]} if part.required else {"not": {"required": names}}
 
 
 def _pattern(pattern: Pattern) -> Schema:

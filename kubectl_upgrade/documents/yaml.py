@@ -51,6 +51,7 @@ class Document:
     """positions of the keys whose values begin on a later line"""
     header: str = ""
     """the comments at the top"""
+    text: str = ""
 
     def position(self, where: Where) -> Position:
         """Position of a value. If the file has no such value, position of the innermost one around it."""
@@ -81,7 +82,7 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
     composer = _Composer(text, anchors, decimals_as_text=own)
     try:
         header = "\n".join(takewhile(lambda line: line.startswith("#"), text.splitlines()))
-        return replace(composer.document(may_be_empty=own), header=header)
+        return replace(composer.document(may_be_empty=own), header=header, text=text)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         position = (mark.line + 1, mark.column + 1) if mark else (1, 1)

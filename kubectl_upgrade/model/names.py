@@ -36,6 +36,8 @@ RUNS_OUTPUT = "kubectl upgrade-cp runs output"
 
 # `kind` of the file that `plan -f` takes
 POLICY_KIND = "UpgradePolicy"
+# Each kind of file has its own format version.
+POLICY_API_VERSION = REPAIR_API_VERSION = "upgrade-cp/v1"
 
 # its uid identifies the cluster
 NAMESPACE = "/api/v1/namespaces/kube-system"

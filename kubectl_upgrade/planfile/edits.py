@@ -57,8 +57,9 @@ def find_edits(plan: Plan, file: bytes) -> Edits | None:
         now = {key: checksum(value) for key, value in facts.items()} | _copied_parts(plan)
         parts = [edit._replace(entries=_edited_entries(edit.part, facts, original)) for edit in _edits(was, now)]
         return Edits(parts, original)
-    recorded = recorded_checksums(text)
-    return Edits([*_edits(recorded, current_checksums(fields))], None) if recorded else None
+    if plan.converted_from and (recorded := recorded_checksums(text)):
+        return Edits([*_edits(recorded, current_checksums(plan.converted_from.fields))], None)
+    return None
 
 
 def stages_by_part(plan: Plan) -> dict[str, Stage]:

@@ -8,7 +8,7 @@ from itertools import takewhile
 from typing import Annotated, Any, Literal
 
 from kubectl_upgrade.checks import CHECKS, Result
-from kubectl_upgrade.documents.codec import decoder, encode, field_alias
+from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.inventory import (
     ClusterConfiguration,
@@ -40,6 +40,7 @@ from kubectl_upgrade.model.types import (
 )
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
+from kubectl_upgrade.older_formats.plan_v1 import Conversion
 from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
@@ -55,12 +56,11 @@ from kubectl_upgrade.steps.traits import Trait, changes_kubelet, needs_drain, re
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.steps.uploads import UploadFiles
 
-API_VERSION = "upgrade-cp/v1"
+API_VERSION = "upgrade-cp/v2"
 KIND = "UpgradePlan"
 # kubectl_upgrade.repair reads these
 REPAIR_KIND = "RepairPlan"
-# The default of atOnce in a parallel stage. More could overload the package repository or the machine that runs
-# `apply`.
+# The default of workersAtOnce. More could overload the package repository or the machine that runs `apply`.
 PARALLEL = 20
 # in one hop
 MAX_STAGES = 200
@@ -107,6 +107,10 @@ class Plan:
     cluster_topologies: tuple[ClusterTopology, ...] = ()
     origin: str = field(default="", compare=False, repr=False, metadata={"comment": True})
     """how the plan was generated, according to its header. It is not a field of the file, and not in the digest"""
+    converted_from: Conversion | None = field(
+        default=None, init=False, compare=False, repr=False, metadata={"comment": True}
+    )
+    """its file, if that has an older format. `replace` does not copy this, because the result is another plan"""
 
     def steps_of[Kind: Step](self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes in all hops."""
@@ -158,13 +162,13 @@ class Plan:
 
     @property
     def waives_all_drains(self) -> bool:
-        """Does it have a waiver `drain` that names no nodes? The limits of `--no-drain` do not apply to that one."""
-        return any(waiver.check == DRAIN and not waiver.names_nodes for waiver in self.waivers)
+        """Does it have a waiver `drain` with `covers: all`? The limits of `--no-drain` do not apply to that one."""
+        return any(waiver.check == DRAIN and waiver.covers == "all" for waiver in self.waivers)
 
     @property
     def covered_losses(self) -> dict[str, frozenset[str]]:
         """Check → what its waiver lets the run destroy, for the waivers that have such a limit."""
-        return {waiver.check: frozenset(waiver.covers) for waiver in self.waivers if waiver.covers is not None}
+        return {waiver.check: frozenset(waiver.covers) for waiver in self.waivers if waiver.covers != "all"}
 
     @property
     def consent(self) -> Consent:
@@ -173,8 +177,8 @@ class Plan:
         deletes_all = any(drain.unmanaged_pods == "delete" for drain in self.steps_of(DrainNode))
         return Consent(
             names=frozenset(self.may_lose),
-            pods=frozenset(waivers.get("unmanaged-pods") or ()),
-            rollouts_delete_any_pod=deletes_all or waivers.get("unmanaged-pods", ()) is None,
+            pods=self.covered_losses.get("unmanaged-pods", frozenset()),
+            rollouts_delete_any_pod=deletes_all or waivers.get("unmanaged-pods") == "all",
             rollouts_skip_unread="local-data" in waivers,
         )
 
@@ -299,9 +303,9 @@ class Waiver(BaseWaiver):
     control_planes: bool = False
     """for `drain`: it covers the control plane nodes"""
     pools: tuple[Slug, ...] = ()
-    """for `drain`: the pools that it covers. Without this and `controlPlanes`, it covers every node and every hop"""
-    covers: tuple[Text, ...] | None = None
-    """if the waiver lets the run destroy something: all that it may destroy. Without this field, there is no limit"""
+    """for `drain`: the pools that it covers."""
+    covers: tuple[Text, ...] | Literal["all"] = ()
+    """what the waiver lets the run destroy. `all` removes that limit; for `drain`, it covers every node and hop"""
 
     @property
     def names_nodes(self) -> bool:
@@ -359,9 +363,9 @@ class Stage:
 
     stage: Slug
     targets: Targets
-    parallel: bool = field(default=False, metadata=field_alias("workersInParallel"))
+    workers_in_parallel: bool = False
     """for non-disruptive steps: workers run them in parallel; control planes still run them one at a time"""
-    at_once: Annotated[int, Range(1, 100)] | None = field(default=None, metadata=field_alias("workersAtOnce"))
+    workers_at_once: Annotated[int, Range(1, 100)] | None = None
     """with workersInParallel: how many workers run at a time; 20 by default"""
     max_unavailable: Share | None = None
     """for a pool: how many nodes are upgraded at a time; a percentage is rounded down, but to at least 1"""
@@ -505,9 +509,9 @@ class PlannedStep:
             return None
         return PlannedStep(decoder(STEPS[entry.do])(entry.with_, (*where, "with"), problems), entry.as_)
 
-    def to_plain(self, *, for_review: bool) -> dict[str, Any]:
+    def to_plain(self) -> dict[str, Any]:
         """Write `{do, with, as}`, omitting empty fields."""
-        entry = {"do": self.step.NAME, "with": encode(self.step, for_review=for_review), "as": self.as_}
+        entry = {"do": self.step.NAME, "with": encode(self.step), "as": self.as_}
         return {key: part for key, part in entry.items() if part}
 
 
@@ -529,6 +533,12 @@ class StepEntry:
 
 
 def digest(plan: object) -> str:
-    """Compute `sha256:…` over canonical JSON. Comments, formatting, key order and written defaults do not change it."""
-    canonical = json.dumps(encode(plan), sort_keys=True, separators=(",", ":"), ensure_ascii=True)
+    """Compute `sha256:…` over canonical JSON. Comments, formatting, key order and written defaults do not change it.
+
+    A converted plan keeps the digest that it has in its own format.
+    """
+    original = plan.converted_from if isinstance(plan, Plan) else None
+    canonical = json.dumps(
+        original.fields if original else encode(plan), sort_keys=True, separators=(",", ":"), ensure_ascii=True
+    )
     return f"sha256:{hashlib.sha256(canonical.encode()).hexdigest()}"

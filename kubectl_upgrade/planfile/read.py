@@ -5,21 +5,23 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice
 from shlex import quote
-from typing import Any
 
 from kubectl_upgrade import __version__
-from kubectl_upgrade.documents.codec import decoder, fields_of
+from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem, quote_value
 from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.names import POLICY_KIND
+from kubectl_upgrade.older_formats import plan_v1
 from kubectl_upgrade.planfile.findings import expand_findings
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan, Stage
-from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND, Plan
 
 # `madeBy` in plans that this version writes. Whether a plan can be read depends on its `apiVersion` alone.
 MADE_BY = __version__.rpartition(".")[0]
+
+# the formats of plans that this version reads
+API_VERSIONS = (plan_v1.API_VERSION, API_VERSION)
 
 _MINOR = re.compile(r"[0-9]{1,4}\.[0-9]{1,4}")
 _ORIGIN = re.compile("^# Generated (.*)", re.MULTILINE)
@@ -40,16 +42,8 @@ def checked_plan(document: Document, name: str, *, for_review: bool = False) -> 
     plan = unchecked_plan(document, name)
     may_lack_hops = for_review and not plan.hops and any(entry.result == "blocker" for entry in plan.preflight)
     problems = (problem for problem in check(plan) if not (may_lack_hops and problem.where == ("hops",)))
-    refuse([_as_spelled(problem, document) for problem in problems], document, name)
+    refuse(list(problems), document, name)
     return plan
-
-
-def _as_spelled(problem: Problem, document: Document) -> Problem:
-    """Invariants name a field by its key, but the file may use its other name."""
-    kinds: list[Any] = [Stage, *STEPS.values()]
-    names = (field.spelling for kind in kinds for field in fields_of(kind) if (field.key,) == problem.where[-1:])
-    places = ((*problem.where[:-1], name) for name in names)
-    return replace(problem, where=next((where for where in places if where in document.positions), problem.where))
 
 
 def load_unchecked(data: bytes, name: str) -> Plan:
@@ -72,6 +66,9 @@ def unchecked_plan(document: Document, name: str) -> Plan:
     refuse(_unknown_format(document), document, name)
     problems: list[Problem] = []
     data, findings = document.data, None
+    converted = plan_v1.convert(document)
+    if converted is not None:
+        data = converted.data
     if isinstance(data, dict):
         data = dict(data)
         findings = data.pop("preflight", [])
@@ -79,7 +76,10 @@ def unchecked_plan(document: Document, name: str) -> Plan:
     preflight = expand_findings(findings, problems) if isinstance(data, dict) else ()
     refuse(problems, document, name)
     origin = _ORIGIN.search(document.header)
-    return replace(plan, preflight=preflight, origin=origin[1] if origin else "")
+    plan = replace(plan, preflight=preflight, origin=origin[1] if origin else "")
+    if converted is not None:
+        object.__setattr__(plan, "converted_from", converted)
+    return plan
 
 
 def _need_plan(document: Document, name: str) -> None:
@@ -97,7 +97,7 @@ def _need_plan(document: Document, name: str) -> None:
             fix=f"make a plan from it with `kubectl upgrade-cp plan -f {quote(name)} -o p.yaml`, and use p.yaml here; "
             "keep it out of directories of plans",
         )
-    if kind != KIND and data.get("apiVersion") != API_VERSION:
+    if kind != KIND and data.get("apiVersion") not in API_VERSIONS:
         what = "a kubeconfig" if kind == "Config" else f"of kind {quote_value(kind)}"
         raise PlanError(
             f"{name} is {what}, not a plan", fix="specify a file that was written by `kubectl upgrade-cp plan`"
@@ -107,10 +107,11 @@ def _need_plan(document: Document, name: str) -> None:
 def _unknown_format(document: Document) -> list[Problem]:
     """Report an unknown apiVersion. The rest of such a file is not checked: its fields may have another meaning."""
     api_version = document.data.get("apiVersion", API_VERSION) if isinstance(document.data, dict) else API_VERSION
-    if api_version == API_VERSION:
+    if api_version in API_VERSIONS:
         return []
     message = (
-        f"version {__version__} of this tool cannot read the format {quote_value(api_version)}; it reads {API_VERSION}"
+        f"version {__version__} of this tool cannot read the format {quote_value(api_version)}; "
+        f"it reads {' and '.join(API_VERSIONS)}"
     )
     return [Problem(("apiVersion",), message)]
 

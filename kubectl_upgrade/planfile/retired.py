@@ -8,7 +8,7 @@ from kubectl_upgrade.planfile.plan import Plan, PoolTargets
 def retired_steps(plan: Plan) -> list[str]:
     """Describe each step of the plan that no longer runs. The list is empty for a plan that `plan` could write."""
     control_planes = {node.name for node in plan.control_planes}
-    found: list[str] = []
+    found = list(plan.converted_from.obsolete) if plan.converted_from else []
     for stage in (stage for hop in plan.hops for stage in hop.stages):
         names_workers = isinstance(stage.targets, tuple) and control_planes.isdisjoint(stage.targets)
         on_workers = names_workers or isinstance(stage.targets, PoolTargets)

@@ -17,7 +17,7 @@ from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse
 from kubectl_upgrade.steps import STEPS
 
 # exists in the repository only
-PUBLISHED = Path(__file__).parents[2] / "schemas/plan.v1.schema.json"
+PUBLISHED = Path(__file__).parents[2] / "schemas/plan.v2.schema.json"
 
 
 def schema() -> Schema:
@@ -49,7 +49,7 @@ def validate(data: bytes, name: str) -> Plan:
 def validate_document(document: Document, name: str) -> Plan:
     """Like `validate`, for YAML that has been parsed."""
     plan = checked_plan(document, name)
-    errors = _validator().iter_errors(document.data)
+    errors = _validator().iter_errors(plan.converted_from.data if plan.converted_from else document.data)
     refuse([Problem(tuple(error.absolute_path), error.message) for error in errors], document, name)
     return plan
 

@@ -8,6 +8,9 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.planfile.plan import Hop, Stage
+from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.forecast import ForecastDrains
 
 # for a backup, a trial, or a change through the API
 _SHORT_SECONDS = 60
@@ -34,11 +37,13 @@ class StageSequence:
 
 
 def sequences(hop: Hop, control_planes: Sequence[str]) -> Iterator[StageSequence]:
-    """The hop's sequences. A pause ends one, and so does a stage that is parallel or has workers."""
+    """The hop's sequences. A pause ends one, and so does a stage that has workers, or that only prepares or cleans
+    up its nodes.
+    """
     stages: list[Stage] = []
     for stage in hop.stages:
         named = isinstance(stage.targets, tuple) and set(stage.targets) <= set(control_planes)
-        belongs = not stage.parallel and (named or stage.targets == "cluster")
+        belongs = not stage.workers_in_parallel and not _only_prepares(stage) and (named or stage.targets == "cluster")
         if belongs:
             stages.append(stage)
         if stages and (not belongs or stage is hop.stages[-1] or (stage.after is not None and stage.after.pause)):
@@ -56,6 +61,11 @@ def window_seconds_needed(stage: Stage, sequence: StageSequence | None) -> int:
     if sequence is None:
         return stage.longest_seconds
     return sequence.seconds_from(stage)
+
+
+def _only_prepares(stage: Stage) -> bool:
+    """Backups, trials and forecasts do not count, because they should be recent when the first node changes."""
+    return stage.is_non_disruptive and not stage.steps_of(BackupEtcd, TryControlPlane, ForecastDrains)
 
 
 def _changes_nodes(stage: Stage) -> bool:

@@ -29,6 +29,7 @@ from kubectl_upgrade.steps.waits import WaitControlPlane
 _USAGE = """\
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
 #   kubectl upgrade-cp show PLAN                        review it; prints the current summary and the digest
+#   kubectl upgrade-cp explain STEP                     what a step does, and the defaults that this file leaves out
 #   kubectl upgrade-cp apply PLAN --digest sha256:...   run what was reviewed"""
 _FINDINGS = "# Findings of the checks. Every check that is not listed here has passed."
 _PINNED = "# The cluster when the plan was made. `apply` refuses the plan if a control plane has changed since."
@@ -40,6 +41,8 @@ _HOP, _STAGE = "- ", "  - "
 
 def write(plan: Plan) -> str:
     """Return the text of the plan file. The same plan always gives the same text. It is valid in YAML 1.1 and 1.2."""
+    if plan.converted_from is not None:
+        return plan.converted_from.text
     return "".join(f"{line}\n" for line in (*_summary(plan), *_fields(plan), *trailer_lines(plan)))
 
 
@@ -55,7 +58,7 @@ def _summary(plan: Plan) -> Iterator[str]:
 
 
 def _fields(plan: Plan) -> Iterator[str]:
-    for key, value in encode(plan, for_review=True).items():
+    for key, value in encode(plan).items():
         if key == "preflight":
             yield from (_FINDINGS, *write_yaml({key: list(group_findings(plan.preflight))}))
         elif key == "hops":
@@ -137,7 +140,7 @@ def _reasons(stage: Stage, *, upgrade: bool) -> list[str]:
             "themselves delay new connections to its port, and its key in etcd's masterleases is deleted, so that the "
             "Service `kubernetes` keeps its endpoint. Set the field to false to restart without that."
         )
-    if stage.steps_of(KubeadmPreflight) and any(not step.preflight for step in stage.steps_of(KubeadmApply)):
+    if stage.steps_of(KubeadmPreflight) and any(not step.repeat_preflight for step in stage.steps_of(KubeadmApply)):
         lines.append("kubeadm-preflight runs kubeadm's checks before the node is changed, so kubeadm-apply need not.")
     if stage.steps_of(KubeletViaEndpoint):
         lines.append(
@@ -242,13 +245,13 @@ def _describe_strategy(entry: MachineDeployment) -> str:
 def _describe_concurrency(stage: Stage, targets: tuple[Target, ...]) -> str:
     if len(targets) <= 1:
         return ""
-    if stage.parallel:
+    if stage.workers_in_parallel:
         control_planes = sum(isinstance(target, ControlPlane) for target in targets)
         if control_planes == len(targets):
             return ", one at a time"
         if control_planes:
-            return f", control planes one at a time, workers {stage.at_once or PARALLEL} at a time"
-        return f", {stage.at_once or PARALLEL} at a time"
+            return f", control planes one at a time, workers {stage.workers_at_once or PARALLEL} at a time"
+        return f", {stage.workers_at_once or PARALLEL} at a time"
     return f", at most {stage.max_unavailable} at a time" if stage.max_unavailable else ", one at a time"
 
 

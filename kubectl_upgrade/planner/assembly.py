@@ -146,10 +146,8 @@ def errors_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...
     return CHECKS[name].kubeadm_errors if is_waived(name, check_results) else ()
 
 
-def _losses_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...] | None:
-    """What a waiver of this check lets the run destroy. None if it never destroys anything."""
-    if name not in CHECKS or not CHECKS[name].waiver_destroys:
-        return None
+def _losses_of(name: str, check_results: Sequence[CheckResult]) -> tuple[str, ...]:
+    """What a waiver of this check lets the run destroy."""
     waived = (outcome.finding for outcome in check_results if (outcome.check, outcome.result) == (name, "waived"))
     return tuple(sorted({loss for finding in waived if finding for loss in finding.losses}))
 

@@ -58,6 +58,11 @@ def at_once(nodes: int) -> int:
     return max(_MIN_AT_ONCE, min(PARALLEL, nodes // 10))
 
 
+def on_all_nodes(name: str, nodes: int, steps: tuple[PlannedStep, ...]) -> Stage:
+    """A stage of non-disruptive steps for a cluster of this size, whose workers run them in parallel."""
+    return Stage(stage=name, targets="all", workers_in_parallel=True, workers_at_once=at_once(nodes), steps=steps)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BaseOrder:
     """The inputs of one hop, and the stages and steps that several kinds of hop use."""
@@ -123,7 +128,7 @@ class BaseOrder:
             yield Stage(
                 stage="keep-settings" if number == 1 else f"keep-settings-{number}",
                 targets=tuple(nodes_alike),
-                parallel=True,
+                workers_in_parallel=True,
                 steps=planned_steps(
                     KeepSettings(
                         settings=settings.kept,
@@ -144,15 +149,15 @@ class BaseOrder:
         return Stage(
             stage="prepare",
             targets="all" if pools else control_planes,
-            parallel=True,
-            at_once=at_once(self.nodes),
+            workers_in_parallel=True,
+            workers_at_once=at_once(self.nodes),
             steps=planned_steps(
                 FetchPackages(version=self.to, back=self._is_rollback), *kubelet, PullImages(version=self.to)
             ),
         )
 
     def _backup(self) -> tuple[PlannedStep, ...]:
-        return planned_steps(BackupEtcd(version=self.to))
+        return planned_steps(BackupEtcd(before=self.to))
 
     def _ignored(self, nodes: Iterable[ControlPlane | PoolNode]) -> tuple[str, ...]:
         """The preflight errors that a stage ignores: its steps are the same on all of its nodes."""
@@ -231,9 +236,7 @@ class BaseOrder:
         """The drain, with this order's limits."""
         return DrainNode(
             timeout_seconds=self.drain_seconds or DRAIN_SECONDS,
-            max_timeout_seconds=None if self.drain_seconds else drain_cap_seconds(None, self.pool_options.window),
+            max_timeout_seconds=drain_cap_seconds(self.drain_seconds, self.pool_options.window),
             on_timeout=on_timeout,
-            unfinished_work="wait",
-            keep_majority=True,
             failed_surge="evict" if self.surge else "stop",
         )

@@ -14,5 +14,5 @@ def with_clean_up(hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
 
 def _cleaned(hop: Hop) -> Hop:
     pulling = next(stage for stage in hop.stages if stage.steps_of(PullImages))
-    steps = planned_steps(CleanUp(version=hop.to, previous=hop.from_))
+    steps = planned_steps(CleanUp(after=hop.to, keep_images_from=hop.from_))
     return replace(hop, stages=(*hop.stages, replace(pulling, stage="clean-up", steps=steps)))

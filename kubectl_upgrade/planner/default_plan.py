@@ -28,6 +28,7 @@ from kubectl_upgrade.planner.order import Order
 from kubectl_upgrade.planner.passes import PassInputs, complete_plan
 from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
 from kubectl_upgrade.planner.rollback import RollbackOrder
+from kubectl_upgrade.planner.try_pod import tests_control_planes
 from kubectl_upgrade.rules import images_with, rules_between
 from kubectl_upgrade.steps.binaries import PullImages
 from kubectl_upgrade.steps.containerd import FetchContainerd
@@ -43,7 +44,7 @@ from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode
-from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
+from kubectl_upgrade.steps.try_pod import TakePodBaseline
 
 _DEFAULTS = Options()
 
@@ -75,7 +76,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     inputs = PassInputs(
         nodes=node_count(plan),
         only_control_planes=only_control_planes,
-        applications_on_control_planes=any(step.control_planes for step in plan.steps_of(TryPod)),
+        applications_on_control_planes=tests_control_planes(plan.hops),
         stages_control_planes=bool(plan.steps_of(PrepareControlPlane)),
         downloads=plan.downloads,
     )

@@ -9,9 +9,8 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.wait_limit import RECOVERY_CAP_SECONDS
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import BaseOrder, at_once, with_node_marks
+from kubectl_upgrade.planner.base_order import BaseOrder, on_all_nodes, with_node_marks
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.steps.base import Step
@@ -108,7 +107,7 @@ def _names(stage: Stage) -> set[str]:
 
 def _preparing(maintenance: Maintenance, nodes: int) -> Iterator[Stage]:
     def stage(name: str, *steps: Step) -> Stage:
-        return Stage(stage=name, targets="all", parallel=True, at_once=at_once(nodes), steps=planned_steps(*steps))
+        return on_all_nodes(name, nodes, planned_steps(*steps))
 
     release = maintenance.containerd
     if maintenance.updates:
@@ -128,7 +127,7 @@ def _steps(maintenance: Maintenance) -> Iterator[Step]:
         yield InstallContainerd(containerd=release.version)
     if maintenance.reboot != "never":
         yield RebootNode(when=maintenance.reboot)
-    yield WaitMachine(max_timeout_seconds=RECOVERY_CAP_SECONDS, containerd=release.version if release else None)
+    yield WaitMachine(containerd=release.version if release else None)
 
 
 def _maintained(stage: Stage, maintenance: Maintenance, members: int) -> Iterator[PlannedStep]:

@@ -93,7 +93,6 @@ class Order(BaseOrder):
             Stage(
                 stage="prepare-etcd",
                 targets=old_etcd,
-                parallel=True,
                 steps=planned_steps(PullEtcd(version=self.from_, tag=self.etcd_tag)),
             ),
             Stage(stage="backup", targets=nodes, steps=self._backup()),
@@ -189,7 +188,7 @@ class Order(BaseOrder):
             first=(
                 KubeadmPreflight(version=self.to, ignore_preflight_errors=self._ignored(first)),
                 *replace,
-                KubeadmApply(version=self.to, preflight=False, emulated=self._emulated),
+                KubeadmApply(version=self.to, repeat_preflight=False, emulated=self._emulated),
             ),
             after_first=(self._wait_add_ons(),) if (drains or self.may_drain) and early_add_ons else (),
             others=(

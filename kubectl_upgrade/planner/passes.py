@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.model.window import Window
-from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.plan import Hop, Plan
+from kubectl_upgrade.planfile.targets import targets_of_hop
 from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hooks import with_hooks
@@ -13,6 +14,7 @@ from kubectl_upgrade.planner.staged_control_planes import with_staged_control_pl
 from kubectl_upgrade.planner.try_pod import with_pod_test
 from kubectl_upgrade.planner.uploads import with_uploads
 from kubectl_upgrade.planner.windows import with_window
+from kubectl_upgrade.steps.targets import Worker
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,5 +48,15 @@ def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
     hops = with_uploads(hops, inputs.downloads, inputs.nodes)
     hops = with_hooks(hops, inputs.hooks)
     hops = with_clean_up(hops)
+    hops = tuple(_without_idle_limits(plan, hop) for hop in hops)
     hops = with_window(hops, inputs.window, plan.control_planes)
     return with_connection_hold(replace(plan, hops=hops))
+
+
+def _without_idle_limits(plan: Plan, hop: Hop) -> Hop:
+    """A stage without workers need not say how many of them run at a time."""
+    stages = list(hop.stages)
+    for index, targets in enumerate(targets_of_hop(plan, hop)):
+        if not any(isinstance(target, Worker) for target in targets):
+            stages[index] = replace(stages[index], workers_in_parallel=False, workers_at_once=None)
+    return replace(hop, stages=tuple(stages))

@@ -110,8 +110,8 @@ class RenewalOrder(BaseOrder):
         return Stage(
             stage="prepare",
             targets="all" if workers else nodes,
-            parallel=True,
-            at_once=at_once(self.nodes),
+            workers_in_parallel=True,
+            workers_at_once=at_once(self.nodes),
             steps=only_if(self.renewal.settings, *kubelet, *images),
         )
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 from kubectl_upgrade.checks.base import systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import at_once
+from kubectl_upgrade.planfile.plan import Hop, planned_steps
+from kubectl_upgrade.planner.base_order import on_all_nodes
 from kubectl_upgrade.steps.binaries import FetchPackages
 from kubectl_upgrade.steps.maintenance import FetchUpdates
 from kubectl_upgrade.steps.repository_key import RefreshRepositoryKey
@@ -30,5 +30,5 @@ def with_key_refresh(hops: tuple[Hop, ...], line: str | None, nodes: int) -> tup
     if line is None or not any(stage.steps_of(FetchPackages, FetchUpdates) for hop in hops for stage in hop.stages):
         return hops
     step = RefreshRepositoryKey(line=line)
-    stage = Stage(stage=step.NAME, targets="all", parallel=True, at_once=at_once(nodes), steps=planned_steps(step))
+    stage = on_all_nodes(step.NAME, nodes, planned_steps(step))
     return (replace(hops[0], stages=(stage, *hops[0].stages)), *hops[1:])

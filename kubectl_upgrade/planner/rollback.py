@@ -161,7 +161,6 @@ class RollbackOrder(BaseOrder):
             Stage(
                 stage="prepare-etcd",
                 targets=nodes,
-                parallel=True,
                 steps=only_if(self.etcd_between, PullEtcd(version=self.to, tag=self.etcd_between)),
             ),
             Stage(stage="backup", targets=nodes, steps=self._backup()),

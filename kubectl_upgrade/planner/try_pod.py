@@ -7,7 +7,7 @@ that a node is not blamed for what has never worked.
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import at_once
+from kubectl_upgrade.planner.base_order import on_all_nodes
 from kubectl_upgrade.steps.binaries import FetchPackages
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
@@ -16,8 +16,7 @@ from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode
 
-_WORKER_TEST = planned_steps(TryPod(every_worker=True, final=True))
-_CONTROL_PLANE_TEST = planned_steps(TryPod(every_worker=True, control_planes=True))
+_TEST = planned_steps(TryPod())
 
 
 def with_pod_test(
@@ -32,10 +31,15 @@ def with_pod_test(
     drains_without_workers = only_control_planes and any(hop.steps_of(DrainNode) for hop in hops)
     if tested == hops and not drains_without_workers:
         return hops
-    on_control_planes = any(step.control_planes for hop in tested for step in hop.steps_of(TryPod))
-    baseline = planned_steps(TakePodBaseline(required=True, control_planes=on_control_planes))
+    on_control_planes = tests_control_planes(tested)
+    baseline = planned_steps(TakePodBaseline(control_planes=on_control_planes))
     first, *others = tested
     return (replace(first, stages=_with_baseline(first.stages, baseline, nodes)), *others)
+
+
+def tests_control_planes(hops: tuple[Hop, ...]) -> bool:
+    """Whether a stage has try-pod for nodes that it lists by name, as the stages of control planes do."""
+    return any(isinstance(stage.targets, tuple) and stage.steps_of(TryPod) for hop in hops for stage in hop.stages)
 
 
 def _with_test(stage: Stage, control_planes: frozenset[str], nodes: int) -> Stage:
@@ -45,19 +49,19 @@ def _with_test(stage: Stage, control_planes: frozenset[str], nodes: int) -> Stag
     if is_tested and stage.steps_of(WaitNode, WaitMachine, RenewCertificates):
         # The evicted pods of an only node have nowhere else to go, so the test must not delay them.
         index = kinds.index(UncordonNode if UncordonNode in kinds and nodes > 1 else UnmarkNode)
-        return replace(stage, steps=(*stage.steps[:index], *_CONTROL_PLANE_TEST, *stage.steps[index:]))
+        return replace(stage, steps=(*stage.steps[:index], *_TEST, *stage.steps[index:]))
     if not stage.works_on_pool or not stage.steps_of(WaitNode, WaitMachine):
         return stage
     # Test a worker before it is uncordoned. Without a drain, test it as soon as it is Ready.
     index = kinds.index(UncordonNode) if UncordonNode in kinds else kinds.index(WaitNode) + 1
-    return replace(stage, steps=(*stage.steps[:index], *_WORKER_TEST, *stage.steps[index:]))
+    return replace(stage, steps=(*stage.steps[:index], *_TEST, *stage.steps[index:]))
 
 
 def _with_baseline(stages: tuple[Stage, ...], baseline: tuple[PlannedStep, ...], nodes: int) -> tuple[Stage, ...]:
     """Add the baseline to the last stage that prepares all nodes, or as a first stage if there is none."""
     preparing = [stage for stage in stages if stage.is_non_disruptive and _prepares_all(stage, nodes)]
     if not preparing:
-        own = Stage(stage="pod-baseline", targets="all", parallel=True, at_once=at_once(nodes), steps=baseline)
+        own = on_all_nodes("pod-baseline", nodes, baseline)
         return (own, *stages)
     return tuple(
         replace(stage, steps=(*stage.steps, *baseline)) if stage is preparing[-1] else stage for stage in stages

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import at_once
+from kubectl_upgrade.planner.base_order import on_all_nodes
 from kubectl_upgrade.steps.uploads import UploadFiles
 
 
@@ -14,6 +14,6 @@ def with_uploads(hops: tuple[Hop, ...], digest: str, nodes: int) -> tuple[Hop, .
 
     def stage(hop: Hop) -> Stage:
         steps = planned_steps(UploadFiles(version=hop.to, digest=digest))
-        return Stage(stage=UploadFiles.NAME, targets="all", parallel=True, at_once=at_once(nodes), steps=steps)
+        return on_all_nodes(UploadFiles.NAME, nodes, steps)
 
     return tuple(replace(hop, stages=(stage(hop), *hop.stages)) for hop in hops)

@@ -5,9 +5,10 @@ from ipaddress import ip_address
 from typing import Annotated, ClassVar, Literal
 from uuid import UUID
 
+from kubectl_upgrade.model.names import REPAIR_API_VERSION
 from kubectl_upgrade.model.types import VERSION, Address, NodeName, OneOf, Pattern, Range, Sha256, Size, Slug, Text
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.plan import API_VERSION, REPAIR_KIND, BaseWaiver, PreflightEntry
+from kubectl_upgrade.planfile.plan import REPAIR_KIND, BaseWaiver, PreflightEntry
 from kubectl_upgrade.world import Machine
 
 # the only check of a repair that can be waived
@@ -162,7 +163,7 @@ class RepairPlan:
     purpose: ClassVar[str] = "repair"
     is_maintenance: ClassVar[bool] = True
 
-    api_version: Annotated[str, OneOf((API_VERSION,))] = API_VERSION
+    api_version: Annotated[str, OneOf((REPAIR_API_VERSION,))] = REPAIR_API_VERSION
     kind: Annotated[str, OneOf((REPAIR_KIND,))] = REPAIR_KIND
     made_by: Annotated[str, Pattern(r"[0-9]{1,4}\.[0-9]{1,4}")]
     cluster: RepairCluster

@@ -124,7 +124,7 @@ def _stages(plan: Plan) -> dict[str, _StageData]:
     stages = {}
     for name, hop in zip(_hop_names(plan), plan.hops, strict=True):
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
-            written = {key: value for key, value in encode(stage, for_review=True).items() if key != "stage"}
+            written = {key: value for key, value in encode(stage).items() if key != "stage"}
             names = [target.name for target in targets]
             stages[f"{name}/{stage.stage}"] = _StageData(written, _complete(stage, str(hop.to)), names)
     return stages
@@ -141,7 +141,7 @@ def _complete(stage: Stage, version: str) -> Json:
 
 def _all_fields(value: object) -> Json:
     kind: Any = type(value)  # a class is hashable, whatever its instances are
-    return {field.spelling: encode(getattr(value, field.name)) for field in fields_of(kind)}
+    return {field.key: encode(getattr(value, field.name)) for field in fields_of(kind)}
 
 
 def _stages_by_target(stages: Mapping[str, _StageData]) -> dict[str, list[str]]:

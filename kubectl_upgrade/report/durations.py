@@ -70,8 +70,8 @@ class DurationEstimate:
         soak: float = stage.after.soak_seconds or 0 if stage.after else 0
         if stage is self._last_disruptive and targets:
             soak = max(soak, self._final_wait(stage, control_plane=not others))
-        if stage.parallel:
-            return max(first, each * ceil(others / (stage.at_once or PARALLEL))) + soak
+        if stage.workers_in_parallel:
+            return max(first, each * ceil(others / (stage.workers_at_once or PARALLEL))) + soak
         if isinstance(stage.targets, PoolTargets) and any(isinstance(target, Worker) for target in targets):
             size = self._pools.get(stage.targets.pool, 1)
             alone = int(others == size)  # the first worker of a pool

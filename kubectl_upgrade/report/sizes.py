@@ -24,7 +24,7 @@ def remove_size(plan: Plan, data: Json) -> None:
     for entry in data.get("machineDeployments", ()):
         entry["replicas"] = bool(entry["replicas"])
     for stage in (stage for hop in data["hops"] for stage in hop["stages"]):
-        _mark_derived(stage, "atOnce", at_once(nodes))
+        _mark_derived(stage, "workersAtOnce", at_once(nodes))
         targets = stage["targets"]
         for step in stage["steps"]:
             if step["do"] == WaitAddOns.NAME:

@@ -47,7 +47,7 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
     told: set[str] = set()
     for hop, stage, targets in stages_of(plan):
         steps = [planned.step for planned in stage.steps]
-        heads = [(step.NAME, step.TITLE, in_words(encode(step, for_review=True))) for step in steps]
+        heads = [(step.NAME, step.TITLE, in_words(encode(step))) for step in steps]
         parts: dict[tuple[StepDetail, ...], list[str]] = {}
         for target in targets:
             if node in {"", target.name}:

@@ -265,7 +265,7 @@ _OPTIONAL = {
     "replace-control-plane": rf"{_EMULATED}|{HOLD}",
     "replace-etcd": HOLD,
     "restore-control-plane": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{HOLD}",
-    "restore-manifests": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{_SPEED_UPS}|{HOLD}",
+    "restore-manifests": rf"etcd=3\.[0-9]{{1,3}}\.[0-9]{{1,3}}-[0-9]{{1,3}}|{HOLD}",
     "rewrite-manifests": _SPEED_UPS,
     "take-pod-baseline": r"\S+",
     "try-pod": r"\S+",

@@ -140,9 +140,6 @@ Pinned = Literal[
     "clusterTopologies",
 ]
 
-# metadata of a field that is written into the plan even with its default value
-SHOWN = {"shown": True}
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:

@@ -1,8 +1,5 @@
 """The step that frees disk space after a hop."""
 
-from dataclasses import field
-
-from kubectl_upgrade.documents.codec import field_alias
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.tagged_lines import Tag
@@ -35,18 +32,18 @@ class CleanUp(Step):
     A failure is only a warning.
     """
 
-    version: Version = field(metadata=field_alias("after"))
+    after: Version
     """the hop's target version"""
-    previous: Version = field(metadata=field_alias("keepImagesFrom"))
+    keep_images_from: Version
     """the version that a rollback returns to; its images and all newer ones are kept"""
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(self.NAME, (str(self.version), str(self.previous)), _LIMIT_SECONDS)
+        return Action(self.NAME, (str(self.after), str(self.keep_images_from)), _LIMIT_SECONDS)
 
     def effects(self, site: Site) -> Effects:
         if site.is_control_plane:
             yield file("/etc/kubernetes/tmp/kubeadm-backup-{etcd,manifests}*/", "deleted, if this run has made them")
-        note = f"of Kubernetes, etcd and CoreDNS, if older than those of {self.previous}"
+        note = f"of Kubernetes, etcd and CoreDNS, if older than those of {self.keep_images_from}"
         yield command("crictl rmi *", f"images {note}")
         yield from only("if the node lacks crictl", command("ctr images rm --sync *"))
         yield from only("if upload-files has pinned older images", command("ctr images label *", "unpins them"))

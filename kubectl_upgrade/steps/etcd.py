@@ -1,9 +1,7 @@
 """Steps for etcd: its backup, its upgrade before a hop, and its downgrade in a rollback."""
 
-from dataclasses import field
 from typing import Literal
 
-from kubectl_upgrade.documents.codec import field_alias
 from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.tagged_lines import Tag
 from kubectl_upgrade.model.types import EtcdLine, EtcdTag
@@ -45,16 +43,16 @@ class BackupEtcd(Step):
     are not available, the step warns and saves the rest.
     """
 
-    version: Version = field(metadata=field_alias("before"))
+    before: Version
     """the hop's target version, which is part of the backup's name"""
 
     def effects(self, site: Site) -> Effects:
-        yield file(f"/var/backups/upgrade-cp/*-{self.version}{{,.partial}}/", "stays")
+        yield file(f"/var/backups/upgrade-cp/*-{self.before}{{,.partial}}/", "stays")
         if site.configuration.etcd == "external":
             yield from only("if the node lacks etcdctl", command("{crictl,ctr} [images] pull */etcd:*"), *TRIAL_EFFECTS)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action("backup-etcd", (str(self.version),), _LIMIT_SECONDS)
+        return Action("backup-etcd", (str(self.before),), _LIMIT_SECONDS)
 
     async def run(self, context: StepContext) -> None:
         for missing in Tag.NOT_SAVED.texts((await context.act()).splitlines()):

@@ -1,11 +1,9 @@
 """The step that forecasts drains. engine/handlers/forecast.py runs it, because it needs the whole plan."""
 
-from dataclasses import field
-
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps.base import SHOWN, Action, Step, step
+from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS
 from kubectl_upgrade.steps.targets import NodeTarget
@@ -32,7 +30,7 @@ class ForecastDrains(Step):
     """
 
     version: Version
-    limit_seconds: Seconds = field(default=90, metadata=SHOWN)
+    limit_seconds: Seconds = 90
     """how long the forecast may take once the copy runs; if that is too short for all drains, it takes a sample"""
 
     def effects(self, site: Site) -> Effects:

@@ -1,10 +1,10 @@
 """Steps that run the operator's own scripts around a drain or a hop, on the machine that runs `apply`."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import ClassVar, Literal
 
 from kubectl_upgrade.model.types import Seconds, Sha256
-from kubectl_upgrade.steps.base import SHOWN, Step, step
+from kubectl_upgrade.steps.base import Step, step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.effects import Effects, Site, other
 from kubectl_upgrade.steps.run_label import UnmarkNode
@@ -18,7 +18,7 @@ class Hook(Step):
 
     file: Sha256
     """hash of the file; `apply` refuses a file with a different hash"""
-    timeout_seconds: Seconds = field(default=600, metadata=SHOWN)
+    timeout_seconds: Seconds = 600
     """after this time the script is stopped, and the step fails"""
 
     def effects(self, site: Site) -> Effects:
@@ -102,7 +102,7 @@ class AfterUncordon(NodeHook):
 
     PLACE = ("before", UnmarkNode)  # last, so that nothing is left half done when it fails
 
-    timeout_seconds: Seconds = field(default=3600, metadata=SHOWN)
+    timeout_seconds: Seconds = 3600
 
 
 @step(

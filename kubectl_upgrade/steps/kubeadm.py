@@ -1,9 +1,8 @@
 """Steps that run `kubeadm upgrade`, and that preserve the settings it would reset."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Annotated
 
-from kubectl_upgrade.documents.codec import field_alias
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
 from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.kept_settings import KEPT, KUBELET_FIELD, LOST
@@ -70,12 +69,12 @@ class KubeadmUpgrade(Step):
 class KubeadmApply(KubeadmUpgrade):
     """Upgrade the cluster's configuration and this node's static pods. An abort does not undo this."""
 
-    preflight: bool = field(default=True, metadata=field_alias("repeatPreflight"))
+    repeat_preflight: bool = True
     """false if kubeadm-preflight has already run kubeadm's preflight checks"""
 
     def effects(self, site: Site) -> Effects:
         yield from kubeadm.upgrade(f"apply {self.version}", site.patches, self.ignore_preflight_errors)
-        if self.preflight:
+        if self.repeat_preflight:
             yield kubeadm.HEALTH_CHECK
         yield from kubeadm.CLUSTER_CONFIGURATION
         if self.version.line == "v1.29":
@@ -87,7 +86,7 @@ class KubeadmApply(KubeadmUpgrade):
         optional = optional_arguments(
             target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
         )
-        preflight = () if self.preflight else ("preflight=done",)
+        preflight = () if self.repeat_preflight else ("preflight=done",)
         return Action("kubeadm-apply", (*args, *optional, *preflight), LIMIT_SECONDS)
 
     def missing_effect(self, host: HostFacts) -> str | None:

@@ -1,6 +1,6 @@
 """Steps for node maintenance: operating system updates and reboots."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
 
@@ -18,9 +18,9 @@ from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.types import ContainerdVersion, Seconds
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.wait_limit import WaitLimit
+from kubectl_upgrade.model.wait_limit import RECOVERY_CAP_SECONDS, WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Action, Step, StepContext, step
+from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, other, packages
 from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import before_stop
@@ -139,17 +139,15 @@ class WaitMachine(Step):
     pull an image before its drain, a test pod has to pull it again. The step warns if the node still needs a reboot.
     """
 
-    timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
-    max_timeout_seconds: Seconds | None = None
-    """extend the wait for the node's pods up to this total, as long as their probes allow. Without this field,
-    `timeoutSeconds` is fixed
-    """
+    timeout_seconds: Seconds = 300
+    max_timeout_seconds: Seconds = RECOVERY_CAP_SECONDS
+    """extend the wait for the node's pods up to this total, as long as their probes allow"""
     containerd: ContainerdVersion | None = None
     """the version that the Node must report, if its container runtime is containerd"""
 
     @property
     def cap_seconds(self) -> int:
-        return max(self.timeout_seconds, self.max_timeout_seconds or 0)
+        return max(self.timeout_seconds, self.max_timeout_seconds)
 
     def limit(self) -> WaitLimit:
         """The limit for a wait that starts now."""

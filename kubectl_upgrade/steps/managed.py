@@ -1,13 +1,13 @@
 """Steps that upgrade MachineDeployments and Clusters, whose controllers replace the nodes."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from kubectl_upgrade.facts.machines.objects import spec_version
 from kubectl_upgrade.model.planned_machines import MachineDeployment
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object
-from kubectl_upgrade.steps.base import SHOWN, Step, StepContext, step
+from kubectl_upgrade.steps.base import Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api
 from kubectl_upgrade.steps.local_data import begin_rollout
 from kubectl_upgrade.steps.managed_rollout import RolloutWait, is_rolled_out
@@ -20,7 +20,7 @@ class Rollout(Step):
     version: Version
     timeout_seconds: Seconds = 86400
     """timeout for the whole rollout; for a Cluster, that of all its MachineDeployments and MachinePools together"""
-    stall_seconds: Seconds = field(default=1800, metadata=SHOWN)
+    stall_seconds: Seconds = 1800
     """how long the rollout may go without any Machine being updated, becoming ready or being deleted"""
 
 

@@ -1,7 +1,7 @@
 """The base class of steps that reboot their node."""
 
 from collections.abc import Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Literal
 
 from kubectl_upgrade.model.errors import StepError
@@ -10,7 +10,7 @@ from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.types import Seconds
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Action, Restarted, Step, StepContext
+from kubectl_upgrade.steps.base import Action, Restarted, Step, StepContext
 from kubectl_upgrade.steps.targets import NodeTarget
 
 When = Literal["needed", "always"]
@@ -24,7 +24,7 @@ class RebootStep(Step):
 
     when: When
     """`always`, or `needed`: only if there is a new kernel or containerd, or a core library or service was updated"""
-    timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
+    timeout_seconds: Seconds = 900
     """how long to wait for the node to become reachable again"""
 
     @classmethod

@@ -8,7 +8,6 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
 from kubectl_upgrade.steps.effects.restart import one_restart
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, Grace, optional_arguments
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import NodeTarget
 
@@ -98,17 +97,11 @@ class RestoreManifests(RestoreStaticPods):
     in one restart. The kubelet and etcd's data do not change.
     """
 
-    apiserver_grace_seconds: Grace = KUBELETS_GRACE
-    """ignored, because all static pods are replaced in one restart; accepted for plans of earlier releases"""
-    nudge_kubelet: bool = False
-    """ignored; accepted for plans of earlier releases"""
-
     def effects(self, site: Site) -> Effects:
         yield from one_restart(site.configuration, hold=self.hold_connections)
         yield from (kubeadm.MANIFESTS, kubeadm.SOCKET_ANNOTATION)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
         etcd = () if self.etcd_tag == "none" else (f"etcd={self.etcd_tag}",)
-        args = (self.backup_of(target), str(self.version), *etcd, *optional, *self.hold_arguments)
+        args = (self.backup_of(target), str(self.version), *etcd, *self.hold_arguments)
         return Action(self.NAME, args, 7200)

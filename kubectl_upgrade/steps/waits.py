@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
@@ -19,7 +19,7 @@ from kubectl_upgrade.model.types import Range, Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.api_objects import read_node
-from kubectl_upgrade.steps.base import SHOWN, Condition, Permission, Step, StepContext, step
+from kubectl_upgrade.steps.base import Condition, Permission, Step, StepContext, step
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import Clock, Json
 
@@ -53,7 +53,7 @@ class WaitControlPlane(Step):
     """
 
     version: Version
-    timeout_seconds: Seconds = field(default=600, metadata=SHOWN)
+    timeout_seconds: Seconds = 600
 
     async def run(self, context: StepContext) -> None:
         await self.wait(context, self.condition(context))
@@ -154,7 +154,7 @@ class WaitEtcd(Step):
     """
 
     members: Annotated[int, Range(1, 99)]
-    timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
+    timeout_seconds: Seconds = 300
 
     async def run(self, context: StepContext) -> None:
         what = f"{self.members} healthy etcd members"
@@ -195,7 +195,7 @@ class WaitAddOns(Step):
     """
 
     version: Version
-    timeout_seconds: Seconds = field(default=600, metadata=SHOWN)
+    timeout_seconds: Seconds = 600
 
     async def run(self, context: StepContext) -> None:
         async def get(path: str) -> Json | None:
@@ -290,7 +290,7 @@ class WaitKubeletConfigAccess(Step):
     checking it on one control plane node is enough.
     """
 
-    timeout_seconds: Seconds = field(default=120, metadata=SHOWN)
+    timeout_seconds: Seconds = 120
 
     async def run(self, context: StepContext) -> None:
         asked = machine(context.control_planes[0])
@@ -325,7 +325,7 @@ class WaitNode(Step):
 
     version: Version | None = None
     """omitted if the kubelet's version does not change"""
-    timeout_seconds: Seconds = field(default=300, metadata=SHOWN)
+    timeout_seconds: Seconds = 300
 
     async def run(self, context: StepContext) -> None:
         async def missing() -> str | None:

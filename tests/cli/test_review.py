@@ -55,7 +55,7 @@ def test_show_prints_every_step_and_its_action() -> None:
     out = _run("show", "--text", PLAN).stdout
     assert digest(load_checked(PLAN.read_bytes(), "")) in out
     assert "      script: kubeadm-apply v1.37.3 none none " in out
-    assert "(timeoutSeconds: 900, maxTimeoutSeconds: 7200, onTimeout: stop, emptyDir: delete, " in out
+    assert "(version: v1.37.3, repeatPreflight: false)" in out
     assert "===== actions/apt-install-kubelet.sh =====\n#!/bin/sh" in out
     # an explanation shared by several stages is printed once
     assert len(lines_with(out, "  # kubeadm first", "temporary copy")) == 1
@@ -102,7 +102,7 @@ def test_show_prints_markdown_for_a_pull_request(tmp_path: Path) -> None:
     [
         ("maxUnavailable: 10%", "maxUnavailable: 50%", "v1.37/workers (w1, w2, w3): maxUnavailable: 10% -> 50%"),
         (
-            "wait-node, with: {version: v1.37.3, timeoutSeconds: 300}",
+            "wait-node, with: {version: v1.37.3}",
             "wait-node, with: {version: v1.37.3, timeoutSeconds: 400}",
             "v1.37/workers (w1, w2, w3): steps[wait-node].timeoutSeconds: 300 -> 400",
         ),

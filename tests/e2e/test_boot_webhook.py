@@ -22,7 +22,7 @@ PLAN = ("plan", "--reboot", "always", *MOUNTED, "--waive-until", "2999-12-31")
 
 def give_up_early(document):
     (step,) = [step for step in stage(document, "control-planes")["steps"] if step["do"] == "wait-machine"]
-    step["with"].update(timeoutSeconds=150, maxTimeoutSeconds=150)
+    step.setdefault("with", {}).update(timeoutSeconds=150, maxTimeoutSeconds=150)
 
 
 def use_load_balancer(lab, name):

@@ -195,4 +195,4 @@ def test_a_lower_max_pods_is_rolled_out_to_drained_nodes(cluster: Lab, tmp_path:
 
 def _give_up_early(document: Any) -> None:
     (step,) = [step for step in stage(document, "workers")["steps"] if step["do"] == "try-pod"]
-    step["with"]["timeoutSeconds"] = 20
+    step["with"] = {"timeoutSeconds": 20}

@@ -35,8 +35,8 @@ async def test_an_evicted_pod_gets_its_grace_period():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("typed", "cap", "seconds"), [(900, None, 900), (None, None, 900), (None, 1000, 1000)])
-async def test_a_typed_limit_a_released_plan_and_the_cap_are_not_extended(typed, cap, seconds):
+@pytest.mark.parametrize(("typed", "cap", "seconds"), [(900, None, 900), (None, 900, 900), (None, 1000, 1000)])
+async def test_a_typed_limit_and_the_cap_are_not_extended(typed, cap, seconds):
     operator = small(workers=1)
     add_ons.gitlab_manager(operator.model, "w1", 1200)
     plan = await operator.plan(options=replace(DEFAULTS, drain_seconds=typed))
@@ -154,16 +154,16 @@ async def test_the_gate_outlasts_the_back_off_of_the_kubelet(boot_seconds):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("seconds", "released", "finishes"), [(1200, False, True), (1700, False, False), (420, True, False)]
+    ("seconds", "fixed", "finishes"), [(1200, False, True), (1700, False, False), (420, True, False)]
 )
-async def test_a_rebooted_node_gets_the_time_of_its_startup_probes(seconds, released, finishes):
+async def test_a_rebooted_node_gets_the_time_of_its_startup_probes(seconds, fixed, finishes):
     operator = small(workers=2)
     add_ons.gpu_driver(operator.model, "w1", seconds)
     plan = await operator.plan("", REBOOTS)
     if finishes:
         await finish(operator, plan)
     else:
-        error = await stop(operator, with_steps(plan, WaitMachine, max_timeout_seconds=None) if released else plan)
+        error = await stop(operator, with_steps(plan, WaitMachine, max_timeout_seconds=300) if fixed else plan)
         assert "drivers/gpu-driver-w1" in error.fix
 
 

@@ -130,7 +130,7 @@ async def test_a_member_is_replaced_beside_a_manifest_that_was_changed_by_hand(*
 EDITS = [
     (r"    - \{do: wait-etcd.*\n", "", "replace-etcd is not followed by wait-etcd"),
     (r"    - \{do: mark-node\}\n", "", "replace-etcd runs on a node that is not marked"),
-    ("    steps:", "    parallel: true\n    steps:", "running replace-etcd in parallel"),
+    ("    steps:", "    workersInParallel: true\n    steps:", "running replace-etcd in parallel"),
 ]
 
 

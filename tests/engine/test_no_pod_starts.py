@@ -140,13 +140,6 @@ async def test_the_waiver_that_the_error_names_lets_a_reboot_repair_the_nodes():
     golden.check(warnings(operator), CALICO, "waived")
 
 
-async def test_a_plan_of_an_earlier_release_only_warns():
-    operator = broken()
-    text = write(await operator.plan()).replace(", with: {required: true}", "")
-    await assert_continues(operator, load_checked(text.encode(), "p.yaml"))
-    golden.check(warnings(operator), CALICO)
-
-
 async def test_a_plan_without_drains_only_warns():
     operator = broken()
     await assert_continues(operator, await operator.plan("v1.34.9"))

@@ -4,13 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.run_state.events import Note, StepBegins
+from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.engine.try_pod.manifest import pod_manifest
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.operations.prepare import Preparation
-from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.report.skipped_trials import skipped_trials
 from kubectl_upgrade.simulation.admission import Webhook
@@ -21,7 +20,6 @@ from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.autoscaler import scale_down
-from tests.support.late_package import with_late_package
 from tests.support.operator import (
     Operator,
     assert_upgraded,
@@ -57,11 +55,6 @@ def cordoned(operator: Operator) -> list[str]:
 def break_workers(operator: Operator, part: str = "pod", why: str = NO_PLUGIN) -> None:
     for node in operator.model.nodes.values():
         node.pod_network_faults[part] = why
-
-
-def as_released(plan):
-    """Plans of earlier releases only test workers until one has passed."""
-    return load_unchecked(with_late_package(plan).replace(", everyWorker: true, final: true", "").encode(), "plan")
 
 
 def repair(operator: Operator) -> None:
@@ -116,7 +109,7 @@ async def test_max_failures_does_not_let_further_workers_start() -> None:
 
 @pytest.mark.slow
 async def test_a_worker_that_failed_has_to_pass_although_another_one_has(operator: Operator) -> None:
-    plan = as_released(await operator.plan(options=replace(OPTIONS, max_unavailable="2")))
+    plan = await operator.plan(options=replace(OPTIONS, max_unavailable="2"))
     faults = operator.model.nodes["w2"].pod_network_faults
     when_step_begins(operator, "w2", "replace-kubelet", lambda: faults.update(pod=NO_PLUGIN))
     operator.limits = Limits(only=frozenset({"w2"}))
@@ -137,15 +130,6 @@ async def test_the_baseline_survives_a_take_over_without_the_journal(operator: O
 
 
 @pytest.mark.slow
-async def test_a_worker_that_skipped_the_test_is_not_drained_again_when_the_run_resumes(operator: Operator) -> None:
-    plan = as_released(await operator.plan())
-    await operator.plan_and_crash(Fault(kind="client-kill", action="apt-install-kubelet", node="w2"), plan)
-    await operator.apply(plan)
-    begun = [event.id for event in operator.events if isinstance(event, StepBegins)]
-    assert [one.step for one in begun if one.target == "w2"].count("drain-node") == 1
-
-
-@pytest.mark.slow
 async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator) -> None:
     break_workers(operator, "service", "timed out")
     history = await operator.apply(await operator.plan())
@@ -154,13 +138,6 @@ async def test_what_did_not_work_before_is_left_out_and_named(operator: Operator
         f"{name}: try-pod skipped reaching a Service, which did not work in the baseline: timed out"
         for name in WORKERS[:3]
     ]
-
-
-@pytest.mark.slow
-async def test_the_next_worker_is_tested_if_the_first_had_no_pod_in_its_baseline(operator: Operator) -> None:
-    operator.model.nodes["w1"].max_pods = len(operator.model.store.pods_on("w1"))
-    await operator.apply(as_released(await operator.plan()))
-    assert ran(operator) == ["w1", "w2"]
 
 
 @pytest.mark.slow

@@ -78,7 +78,7 @@ def test_a_wheel_that_is_built_from_the_sdist_has_the_manual(tmp_path: Path) -> 
 
 
 def test_the_wheel_contains_the_schema_and_the_licence(wheel: Path) -> None:
-    ends = ("share/kubectl-upgrade-cp/schemas/plan.v1.schema.json", "licenses/LICENSE", "entry_points.txt")
+    ends = ("share/kubectl-upgrade-cp/schemas/plan.v2.schema.json", "licenses/LICENSE", "entry_points.txt")
     names = ZipFile(wheel).namelist()
     assert len(names) == len(set(names))
     assert all(any(name.endswith(end) for name in names) for end in ends)

@@ -108,7 +108,7 @@ def test_two_hops_are_safe(three: str) -> None:
 
 
 def test_a_waiver_lifts_the_drain(three: str) -> None:
-    waiver = '- {check: drain, reason: a single node has nowhere to drain to, until: "2026-12-24"}'
+    waiver = '- {check: drain, covers: all, reason: one node has nowhere to drain to, until: "2026-12-24"}'
     text = three.replace("waivers:\n", f"waivers:\n{waiver}\n").replace(DRAIN, "").replace(UNCORDON, "")
     assert load_checked(text.encode(), "p.yaml").waivers[0].check == "drain"
 
@@ -139,7 +139,7 @@ def test_a_kubelet_a_minor_behind_is_drained_also_in_a_patch_upgrade(single: str
 
 def test_non_disruptive_steps_may_run_on_all_nodes_at_once(three: str) -> None:
     steps = "[{do: fetch-packages, with: {version: v1.35.4}}, {do: pull-images, with: {version: v1.35.4}}]"
-    prepare = f"  - {{stage: prepare, targets: all, parallel: true, steps: {steps}}}\n"
+    prepare = f"  - {{stage: prepare, targets: all, workersInParallel: true, steps: {steps}}}\n"
     first = _stage(three, "first-control-plane")
     assert "prepare" in stage_names(load_checked(three.replace(first, prepare + first).encode(), "p.yaml").hops[0])
 
@@ -167,7 +167,7 @@ def test_etcd_members_may_move_first(three: str) -> None:
         ("    - {do: mark-node}\n", "", "not marked"),
         (
             "    steps:\n    - {do: mark-node}",
-            "    parallel: true\n    steps:\n    - {do: mark-node}",
+            "    workersInParallel: true\n    steps:\n    - {do: mark-node}",
             "in parallel",
         ),
         ("version: v1.34.4, tim", "version: v1.35.4, tim", "v1.35.4"),

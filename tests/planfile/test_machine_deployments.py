@@ -64,9 +64,9 @@ def test_rollouts_come_after_every_control_plane_and_once() -> None:
         ("namespace: kube-system", 'namespace: "../../secrets"'),
         ("name: prod-pool2", "name: prod-pool1"),
         ("strategy: RollingUpdate", "strategy: Recreate"),
-        ("    steps:\n    - {do: upgrade-m", "    parallel: true\n    steps:\n    - {do: upgrade-m"),
-        ("with: {version: v1.37.3, stallSeconds", "with: {version: v1.38.4, stallSeconds"),
-        ("stallSeconds: 1800", "stallSeconds: 0"),
+        ("    steps:\n    - {do: upgrade-m", "    workersInParallel: true\n    steps:\n    - {do: upgrade-m"),
+        ("deployment, with: {version: v1.37.3", "deployment, with: {version: v1.38.4"),
+        ("deployment, with: {", "deployment, with: {stallSeconds: 0, "),
     ],
 )
 def test_invalid_entries_are_refused(old: str, new: str) -> None:

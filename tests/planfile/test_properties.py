@@ -34,7 +34,7 @@ def test_a_written_plan_reads_back_equal(data: st.DataObject, random_plans: st.S
 def test_a_yaml_1_1_parser_reads_the_same_values(data: st.DataObject, random_plans: st.SearchStrategy[Plan]) -> None:
     plan = data.draw(random_plans)
     findings = {"preflight": list(group_findings(plan.preflight))} if plan.preflight else {}
-    assert yaml.safe_load(write(plan)) == encode(plan, for_review=True) | findings
+    assert yaml.safe_load(write(plan)) == encode(plan) | findings
 
 
 @pytest.mark.slow

@@ -48,7 +48,7 @@ def _line_of(text: str, part: str) -> int:
         ("maxUnavailable: 10%", "maxUnavailable: 0", "maxUnavailable: 0 is not a number of nodes or a percentage"),
         ("maxUnavailable: 10%", 'maxFailures: "2"', "without quotes"),
         ("kind: UpgradePlan", "kind: Plan", 'kind: "Plan" is not one of: UpgradePlan'),
-        ("apiVersion: upgrade-cp/v1\n", "", "plan: missing required field: apiVersion"),
+        ("apiVersion: upgrade-cp/v2\n", "", "plan: missing required field: apiVersion"),
         ("  to: v1.35.4", "  to: 1.35.4", 'hops[0].to: "1.35.4" is not a version such as v1.35.4'),
         ("  to: v1.35.4", "  to: v1.35", 'hops[0].to: "v1.35" is not a version'),
         ("reason: nodes move to cgroup v2 in Q1", r'reason: "\e[2J\u202e"', r'waivers[0].reason: "\u001b[2J\u202e'),
@@ -92,10 +92,10 @@ def test_an_unknown_field_names_the_newer_version_that_wrote_it(three: str) -> N
 
 
 def test_another_format_is_the_only_error_reported(three: str) -> None:
-    text = three.replace("apiVersion: upgrade-cp/v1", "apiVersion: upgrade-cp/v2").replace("mark-node", "mark-all")
+    text = three.replace("apiVersion: upgrade-cp/v2", "apiVersion: upgrade-cp/v3").replace("mark-node", "mark-all")
     error = _refusal(text)
     place = f"p.yaml:{_line_of(text, 'apiVersion:')}:13: apiVersion: "
-    golden.check(error.message, place, __version__, "upgrade-cp/v2")
+    golden.check(error.message, place, __version__, "upgrade-cp/v3")
     assert error.message.count("\n") == 0
 
 

@@ -48,7 +48,7 @@ def test_a_stage_may_take_all_of_a_pool(three: str) -> None:
 
 @pytest.mark.parametrize("step", [INSTALL, "{do: uncordon-node}", RESTART, DRAIN])
 def test_disruptive_steps_may_not_run_on_all_nodes_at_once(three: str, step: str) -> None:
-    text = with_stages(three, ("all", [step])).replace("targets: all", "targets: all, parallel: true")
+    text = with_stages(three, ("all", [step])).replace("targets: all", "targets: all, workersInParallel: true")
     (message,) = messages_of("many_at_once_is_safe", text)
     golden.check(message)
 
@@ -78,10 +78,11 @@ def test_kubelets_need_only_the_control_planes_before_them(three: str) -> None:
 
 
 def test_workers_get_kubeadm_in_several_stages_and_their_kubelets_in_one(three: str) -> None:
-    text = with_stages(three, ("[w1]", [NODE]), ("[w2]", [NODE]), ("[w1, w2]", [INSTALL]))
+    prepare = f"{{do: prepare-kubelet, {TO}}}"
+    text = with_stages(three, ("[w1]", [prepare]), ("[w2]", [prepare]), ("[w1, w2]", [INSTALL]))
     assert messages_of("worker_kubelets_follow_kubeadm", text) == []
     golden.check(
-        (messages_of("worker_kubelets_follow_kubeadm", with_stages(three, ("[w1]", [NODE]), ("[w1, w2]", [INSTALL])))),
+        messages_of("worker_kubelets_follow_kubeadm", with_stages(three, ("[w1]", [prepare]), ("[w1, w2]", [INSTALL]))),
         "w2",
         "install-kubelet",
         "prepare-kubelet",

@@ -8,7 +8,6 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.run_label import MarkNode
-from kubectl_upgrade.steps.waits import WaitEtcd
 from tests.support import golden
 
 
@@ -33,15 +32,8 @@ def _decode(entry):
     ],
 )
 def test_a_step_survives_the_round_trip(planned, entry):
-    assert encode(planned) == encode(planned, for_review=True) == entry
+    assert encode(planned) == entry
     assert _decode(entry) == (planned, [])
-
-
-def test_a_reviewer_sees_limits_that_have_their_default():
-    planned = PlannedStep(WaitEtcd(members=3))
-    assert encode(planned) == {"do": "wait-etcd", "with": {"members": 3}}
-    assert encode(planned, for_review=True) == {"do": "wait-etcd", "with": {"members": 3, "timeoutSeconds": 300}}
-    assert _decode(encode(planned)) == _decode(encode(planned, for_review=True)) == (planned, [])
 
 
 @pytest.mark.parametrize(

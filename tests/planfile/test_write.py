@@ -96,7 +96,7 @@ def test_comments_explain_other_targets(three: str) -> None:
     plan = load_checked(three.encode(), "p")
     stage = replace(stage_named(plan.hops[0], "add-ons"), after=After(soak_seconds=5))
     golden.check_lines(write(_with_stage(plan, stage)), "CoreDNS")
-    golden.check_lines((write(_with_stage(plan, replace(stage, targets="all", parallel=True)))), "planes")
+    golden.check_lines((write(_with_stage(plan, replace(stage, targets="all", workers_in_parallel=True)))), "planes")
     assert "  # MachineDeployments:" in write(_with_stage(plan, replace(stage, targets="machineDeployments")))
     many = tuple(f"n{number}" for number in range(7))
     golden.check_lines(write(_with_stage(plan, replace(stage, targets=many))), "n0", "n1")

@@ -100,11 +100,12 @@ async def test_only_drained_workers_skip_a_minor():
     assert check(skipping)
 
 
-async def test_a_waiver_that_names_no_nodes_has_no_limits():
+async def test_only_a_waiver_that_covers_all_has_no_limits():
     plan = await Operator(sample(1, 1, FROM)).plan(TWO_HOPS, NO_DRAIN)
-    stored = Waiver(check="drain", reason="written by hand", until=UNTIL)
+    stored = Waiver(check="drain", reason="written by hand", until=UNTIL, covers="all")
     edited = replace(plan, waivers=(stored,), hops=(without_stages(plan.hops[0], "workers"), plan.hops[1]))
     assert not check(edited)
+    assert check(replace(edited, waivers=(replace(stored, covers=()),)))
 
 
 async def test_other_waivers_cannot_name_nodes():

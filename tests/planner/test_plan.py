@@ -86,7 +86,7 @@ def test_static_pods_come_first_then_kubelets_then_workers() -> None:
         "clean-up",
     ]
     assert stages["backup"].targets == ("cp1", "cp2", "cp3")
-    assert stages["backup"].steps == planned_steps(BackupEtcd(version=Version.parse("v1.35.4")))
+    assert stages["backup"].steps == planned_steps(BackupEtcd(before=Version.parse("v1.35.4")))
     assert stages["first-control-plane"].targets == ("cp1",)
     assert stages["other-control-planes"].targets == ("cp2", "cp3")
     assert stages["control-plane-kubelets"].targets == ("cp1", "cp2", "cp3")

@@ -11,7 +11,6 @@ from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from tests.support.late_package import with_late_package
 from tests.support.sample_facts import sample_facts
 from tests.support.stages import comes_before
 
@@ -77,8 +76,9 @@ def test_both_steps_may_be_deleted() -> None:
     assert stages_with(load_checked("".join(kept).encode(), "p.yaml"), "try-pod") == []
 
 
-@pytest.mark.parametrize("final", [True, False])
-def test_only_plans_of_earlier_releases_may_install_the_package_after_the_test(final):
-    text = with_late_package(make_plan(FACTS, MINOR, (), Options()))
-    problems = check(load_unchecked((text if final else text.replace(", final: true", "")).encode(), "p.yaml"))
-    assert [problem.message.split()[0] for problem in problems] == (["install-kubelet"] if final else [])
+def test_the_package_may_not_be_installed_after_the_test():
+    lines = write(make_plan(FACTS, MINOR, (), Options())).splitlines(keepends=True)
+    install = lines.pop(max(index for index, line in enumerate(lines) if "do: install-kubelet" in line))
+    lines.insert(max(index for index, line in enumerate(lines) if "do: unmark-node" in line), install)
+    problems = check(load_unchecked("".join(lines).encode(), "p.yaml"))
+    assert [problem.message.split()[0] for problem in problems] == ["install-kubelet"]

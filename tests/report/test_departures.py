@@ -78,10 +78,12 @@ def test_flags_are_departures_too():
 
 def test_a_renamed_stage_is_shown_with_all_its_steps():
     text = (PLANS / "three-control-planes.yaml").read_text().replace("stage: workers", "stage: others")
-    removed, added = departures(load_checked(text.replace("timeoutSeconds: 180", "timeoutSeconds: 7").encode(), "p"))
+    removed, added = departures(
+        load_checked(text.replace("do: try-pod", "do: try-pod, with: {timeoutSeconds: 7}").encode(), "p")
+    )
     assert str(removed).startswith("- stage workers: ")
     assert str(added).startswith("+ stage others: targets: {pool: workers}")
-    assert "try-pod (timeoutSeconds: 7, everyWorker: true, final: true)" in added.what
+    assert "try-pod (timeoutSeconds: 7)" in added.what
 
 
 def test_checksums_survive_another_encoding():

@@ -19,11 +19,11 @@ from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.edits import edit_warnings
 from kubectl_upgrade.report.plan_warnings.harmless import MAY_DECREASE, MAY_INCREASE, SAFEST
 from kubectl_upgrade.steps import STEPS
-from tests.support.plan_edits import PLANS, RiskyEdit
+from tests.support.plan_edits import PLANS, RiskyEdit, setting
 from tests.support.stages import stage_named, without_stages
 
 PLAN = load_checked((PLANS / "single-control-plane.yaml").read_bytes(), "p")
-SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v1.schema.json").read_text())["$defs"]
+SCHEMA = json.loads((PLANS.parent / "schemas" / "plan.v2.schema.json").read_text())["$defs"]
 HARMLESS = {*MAY_INCREASE, *MAY_DECREASE, *SAFEST}
 
 
@@ -58,12 +58,11 @@ def with_stage(**fields):
 def assert_edits_warn(kind, plan_with, but=()):
     """A field with a harmless direction must warn in exactly the other one, and any other field in both."""
     fields = {field.key: field for field in fields_of(kind)}
-    spellings = {field.spelling for field in fields.values()}
-    assert SCHEMA.get(kind.__name__, {}).get("properties", {}).keys() == fields.keys() | spellings
+    assert SCHEMA.get(kind.__name__, {}).get("properties", {}).keys() == fields.keys()
     for key in fields.keys() - set(but):
         first, *others = values_of(fields[key].type)
         for was, now in (pair for other in others for pair in ((first, other), (other, first))):
-            harmless = (key in MAY_INCREASE and now > was) or (fields[key].spelling in MAY_DECREASE and now < was)
+            harmless = (key in MAY_INCREASE and now > was) or (key in MAY_DECREASE and now < was)
             plans = (plan_with(**{fields[key].name: value}) for value in (was, now))
             assert warns(*plans) != (harmless or SAFEST.get(key) == now), (key, was, now)
 
@@ -98,7 +97,7 @@ def with_longer_timeouts(text):
 
 
 def test_values_from_flags_can_be_made_safer_all_at_once():
-    text = RiskyEdit([("timeoutSeconds: 900", "timeoutSeconds: 1000")], [], example="canary-and-window").text()
+    text = RiskyEdit([setting("drain-node", "timeoutSeconds: 1000")], [], example="canary-and-window").text()
     text = with_longer_timeouts(write(load_checked(text.encode(), "p")))
     text = text.replace("soakSeconds: 600", "soakSeconds: 900").replace("25%", "20%").replace("skip-node", "stop")
     assert names(text) == set()
@@ -108,12 +107,12 @@ def test_values_from_flags_can_be_made_safer_all_at_once():
     ("other", "expected"),
     [
         (("stage: workers", "stage: others"), []),
-        (("timeoutSeconds: 900", "timeoutSeconds: 1000"), []),
+        (setting("drain-node", "timeoutSeconds: 1000"), []),
         ((".*do: kubeadm-preflight.*\n", ""), ["removed/kubeadm-preflight"]),
     ],
 )
 def test_another_edit_of_the_stage_hides_no_risky_one(other, expected):
-    text = RiskyEdit([other, (", keepMajority: true", "")], []).text()
+    text = RiskyEdit([other, setting("drain-node", "keepMajority: false")], []).text()
     assert names(text) == {"edited/keepMajority", *expected}
 
 

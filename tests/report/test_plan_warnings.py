@@ -20,7 +20,7 @@ from kubectl_upgrade.report.plan_warnings.outdated_findings import PROMISES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator
-from tests.support.plan_edits import EDITS, PLANS, RiskyEdit
+from tests.support.plan_edits import EDITS, PLANS, RiskyEdit, setting
 from tests.support.pools import NEXT, NOW
 from tests.support.sample_facts import waivers
 
@@ -86,8 +86,8 @@ def assert_removals_warn(plan):
             [(r"targets: \[cp1\]", "targets: [cp2]"), (r"targets: \[cp2, cp3\]", "targets: [cp3, cp1]")],
             id="another first control plane",
         ),
-        pytest.param([("timeoutSeconds: 900", "timeoutSeconds: 300")], id="another timeout"),
-        pytest.param([("emptyDir: delete", "emptyDir: stop")], id="a stricter drain"),
+        pytest.param([setting("drain-node", "timeoutSeconds: 300")], id="another timeout"),
+        pytest.param([setting("drain-node", "emptyDir: stop")], id="a stricter drain"),
         pytest.param([("(?m)^ +#.*\n", "")], id="comments removed"),
     ],
 )

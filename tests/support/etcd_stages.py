@@ -12,7 +12,7 @@ def with_etcd_stages(text: str, version: str, tag: str, nodes: Sequence[str]) ->
   # {", ".join(nodes)}: pull etcd's image.
   - stage: prepare-etcd
     targets: {targets}
-    parallel: true
+    workersInParallel: true
     steps:
     - {{do: pull-etcd, with: {{version: {version}, tag: {tag}}}}}
   # {", ".join(nodes)}, one at a time: move etcd to the tag.

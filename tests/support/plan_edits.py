@@ -8,7 +8,7 @@ PLANS = Path(__file__).parents[2] / "plans"
 
 
 class RiskyEdit(NamedTuple):
-    replacements: list[tuple[str, str]]
+    replacements: list[tuple]
     """by regular expressions"""
     warnings: list[str]
     """the names of all warnings that it causes, in order"""
@@ -30,6 +30,15 @@ def _stage(name):
 
 def without_stage(name):
     return _stage(name), ""
+
+
+def setting(step, fields, before=""):
+    """Add fields to the `with` of each step whose name matches. `before`: a pattern from which to edit only one."""
+
+    def add(found):
+        return f"{found[1]}, with: {{{', '.join(filter(None, (found[2], fields)))}}}}}"
+
+    return rf"({before}do: {step})(?:, with: \{{([^\n]*)\}})?\}}", add
 
 
 def waiving(*checks, until="2099-12-31"):
@@ -83,24 +92,26 @@ EDITS = {
         ("maxFailures: 0 -> 10000",),
     ),
     "waits of 1 s": RiskyEdit(
-        [(r"(do: wait-.*timeoutSeconds: )\d+", r"\g<1>1")], ["short-timeout"], ("wait-etcd 1 s",)
+        [(", timeoutSeconds: 690", ""), setting("wait-[a-z-]+", "timeoutSeconds: 1")],
+        ["short-timeout"],
+        ("wait-etcd 1 s",),
     ),
     "drains of 5 s, then skip the worker": RiskyEdit(
         [
-            (r"(drain-node, with: \{timeoutSeconds: )900", r"\g<1>5"),
-            (r"(?s)(stage: workers\n.*?onTimeout: )stop", r"\1skip-node"),
+            setting("drain-node", "timeoutSeconds: 5"),
+            setting("drain-node", "onTimeout: skip-node", before="stage: workers\n(?s:.*?)"),
         ],
         ["short-timeout", "edited/onTimeout"],
         ("timeout 5 s", "2 h), then a worker is skipped", "timeoutSeconds: 900 -> 5", "onTimeout: stop -> skip-node"),
     ),
     "delete unmanaged pods": RiskyEdit(
-        [("unmanagedPods: stop", "unmanagedPods: delete")], ["unmanaged-pods"], ("unmanagedPods: stop -> delete",)
+        [setting("drain-node", "unmanagedPods: delete")], ["unmanaged-pods"], ("unmanagedPods: stop -> delete",)
     ),
     "workers' stage removed": RiskyEdit(
         [without_stage("workers")], ["nodes-left-behind"], ("w1, w2, w3", "3 not reaching v1.37.3")
     ),
     "drains removed with a waiver": RiskyEdit(
-        [waiving("drain"), (r".*do: (drain|uncordon)-node.*\n", "")],
+        [waiving("drain"), ("check: drain,", "check: drain, covers: all,"), (r".*do: (drain|uncordon)-node.*\n", "")],
         ["waiver/drain", "removed/drain-node", "removed/uncordon-node"],
         ("drain until 2099-12-31 (accepted)",),
     ),
@@ -131,18 +142,18 @@ EDITS = {
     "another worker address": RiskyEdit(
         [(r"192\.0\.2\.102", "192.0.2.222")], ["edited/pools"], ("w2 changed (now address 192.0.2.222)",)
     ),
-    "keepMajority: false": RiskyEdit([("keepMajority: true", "keepMajority: false")], ["edited/keepMajority"]),
-    "unfinishedWork deleted": RiskyEdit(
-        [(", unfinishedWork: wait", "")], ["edited/unfinishedWork"], ("wait -> evict",)
+    "keepMajority: false": RiskyEdit([setting("drain-node", "keepMajority: false")], ["edited/keepMajority"]),
+    "unfinishedWork: evict": RiskyEdit(
+        [setting("drain-node", "unfinishedWork: evict")], ["edited/unfinishedWork"], ("wait -> evict",)
     ),
-    "wait-then-evict": RiskyEdit([("Work: wait", "Work: wait-then-evict")], ["edited/unfinishedWork"]),
+    "wait-then-evict": RiskyEdit([setting("drain-node", "unfinishedWork: wait-then-evict")], ["edited/unfinishedWork"]),
     "soak of 1 s": RiskyEdit(
         [("soakSeconds: 600", "soakSeconds: 1")], ["edited/soakSeconds"], ("600 -> 1",), "canary-and-window"
     ),
     "window moved into the day": RiskyEdit(
         [('"22:00", to: 04:00', '"09:00", to: "17:00"')], ["edited/window"], ("22:00 -> 09:00",), "canary-and-window"
     ),
-    "forecast of 10 s": RiskyEdit([("limitSeconds: 90", "limitSeconds: 10")], ["edited/limitSeconds"]),
+    "forecast of 10 s": RiskyEdit([setting("forecast-drains", "limitSeconds: 10")], ["edited/limitSeconds"]),
     "recoveryLimitSeconds: 60": RiskyEdit(
         [("(?m)^hops:", "recoveryLimitSeconds: 60\nhops:")], ["edited/recoveryLimitSeconds"], ("1800 -> 60",)
     ),

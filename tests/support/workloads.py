@@ -141,12 +141,10 @@ def with_steps(plan, kind, **changes):
 
 def as_released(plan):
     """The plan with the drains and waivers that earlier releases planned."""
-    plan = replace(plan, waivers=tuple(replace(waiver, covers=None) for waiver in plan.waivers))
+    plan = replace(plan, waivers=tuple(replace(waiver, covers="all") for waiver in plan.waivers))
     if any(waiver.check == "unmanaged-pods" for waiver in plan.waivers):
         plan = with_drains(plan, unmanaged_pods="delete")
-    return with_drains(
-        plan, unfinished_work="evict", keep_majority=False, failed_surge="stop", max_timeout_seconds=None
-    )
+    return with_drains(plan, unfinished_work="evict", keep_majority=False, failed_surge="stop", max_timeout_seconds=900)
 
 
 def findings_in(plan, check):

@@ -122,7 +122,9 @@ def test_changed_unreachable_and_unprepared_clusters_hold_up_no_other(fleet):
     no_packages.model.withdrawn.add("all")
     program = fleet.start("apply", fleet.plans, "--yes")
     assert fleet.serve(program, lambda: fleet.started)
-    fleet.plan_of("a1").write_text(fleet.plan_of("a1").read_text().replace("Seconds: 600", "Seconds: 601"))
+    fleet.plan_of("a1").write_text(
+        fleet.plan_of("a1").read_text().replace("\nhops:", "\nrecoveryLimitSeconds: 1801\nhops:")
+    )
     done = fleet.finish(program)
     assert done.returncode == 5
     assert "a1.upgrade.yaml has changed since this command read it" in done.stderr

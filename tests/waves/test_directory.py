@@ -102,7 +102,7 @@ def test_the_digest_covers_contexts_plans_and_their_number_but_not_comments(plan
     file, digests = plans / "eu-2.upgrade.yaml", [read_wave(plans).digest]
     file.write_text(f"# reviewed\n{file.read_text()}")
     assert read_wave(plans).digest == digests[0]
-    file.write_text(file.read_text().replace("timeoutSeconds: 900", "timeoutSeconds: 901"))
+    file.write_text(file.read_text().replace("do: drain-node", "do: drain-node, with: {timeoutSeconds: 901}"))
     digests.append(read_wave(plans).digest)
     file = file.rename(plans / "eu-3.upgrade.yaml")
     digests.append(read_wave(plans).digest)

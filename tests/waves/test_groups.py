@@ -119,9 +119,11 @@ async def test_findings_are_equal_if_every_worker_has_them():
 
 
 def test_a_node_named_like_a_value_hides_nothing():
-    stops = renamed("three-control-planes", 1).replace("site1-w1", "stop")
-    deletes = renamed("three-control-planes", 2).replace("site2-w1", "delete").replace("Pods: stop", "Pods: delete")
-    assert _shape(stops)["hops"] != _shape(deletes)["hops"]
+    def hops(site, value):
+        text = renamed("three-control-planes", site).replace(f"site{site}-w1", value)
+        return _shape(text.replace("do: drain-node", f"do: drain-node, with: {{unfinishedWork: {value}}}"))["hops"]
+
+    assert hops(1, "evict") != hops(2, "wait-then-evict")
 
 
 def test_a_plan_without_its_checksums_is_reviewed_separately():
@@ -131,7 +133,7 @@ def test_a_plan_without_its_checksums_is_reviewed_separately():
 
 @pytest.mark.slow
 def test_every_format_shows_the_odd_plan_and_the_same_digest(plans):
-    odd = renamed("three-control-planes", 3).replace("unmanagedPods: stop", "unmanagedPods: delete")
+    odd = renamed("three-control-planes", 3).replace("do: drain-node", "do: drain-node, with: {unmanagedPods: delete}")
     (plans / "a-shop.yaml").write_text(odd)
     data = json.loads(run_program("show", plans, "-o", "json").stdout)
     assert [[one["context"] for one in group["clusters"]] for group in data["groups"]] == [["eu-1", "eu-2"], ["a-shop"]]

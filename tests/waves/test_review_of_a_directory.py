@@ -90,7 +90,9 @@ def test_the_comment_for_100_different_plans_fits_on_github(tmp_path):
     """Every plan is a group of its own, and the changes to three of them alone are longer than their share."""
     repository, plans = Repository(tmp_path, REVIEW="directories"), {}
     for site in range(1, 101):
-        text = renamed("three-control-planes", site).replace("timeoutSeconds: 900", f"timeoutSeconds: {900 + site}")
+        text = renamed("three-control-planes", site).replace(
+            "do: drain-node", f"do: drain-node, with: {{timeoutSeconds: {900 + site}}}"
+        )
         plans[f"{'staging' if site <= 10 else 'prod'}/cluster-{site}.upgrade.yaml"] = text
     repository.commit({f"prod/cluster-{site}.upgrade.yaml": renamed("two-minors", site) for site in (11, 12, 13)})
     plans["prod/cluster-100.upgrade.yaml"] = without_backup(plans["prod/cluster-100.upgrade.yaml"])

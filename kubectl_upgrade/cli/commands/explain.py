@@ -221,21 +221,17 @@ def values(step: Any) -> Iterator[Value]:
     """The values that a step accepts in its `with`."""
     from kubectl_upgrade.documents.codec import encode, fields_of
     from kubectl_upgrade.documents.schema import descriptions_of
-    from kubectl_upgrade.planner.written_values import written_value
 
     described = descriptions_of(step)
     for field in fields_of(step):
-        default = "required"
-        if not field.required:
-            default = _describe_default(encode(field.default), written_value(step, field.spelling))
-        yield Value(field.spelling, default, described.get(field.name, ""))
+        default = "required" if field.required else _describe_default(encode(field.default))
+        yield Value(field.key, default, described.get(field.name, ""))
 
 
-def _describe_default(value: object, written: str) -> str:
+def _describe_default(value: object) -> str:
     if value is None:
-        return f"`plan` writes {written}; optional" if written else "optional"
-    text = str(value).lower() if isinstance(value, bool) else value
-    return f"`plan` writes {written}; {text} if omitted" if written else f"default {text}"
+        return "optional"
+    return f"default {str(value).lower() if isinstance(value, bool) else value}"
 
 
 def _stage(name: str, what: str) -> Iterator[str]:

@@ -96,7 +96,7 @@ def rehearse(
         raise UsageError(
             "--progress json needs a PLAN: without one, the sample's plan goes to stdout", fix="add a PLAN"
         )
-    plan = load_plan(file) if file is not None else None
+    plan = _applicable_plan(file) if file is not None else None
     model = from_plan(plan, seed=seed) if plan is not None else sample(version=FROM, seed=seed)
     model.folder.is_discarded = True
     check_faults(model, planned, hooks=plan is not None and bool(plan.hooks))
@@ -138,6 +138,15 @@ def rehearse(
             f"{REHEARSAL}. The run succeeded, but --fault {' and '.join(missed)} never fired",
             fix=advice_for_missed(model, missed[0]),
         )
+
+
+def _applicable_plan(file: Path) -> Plan:
+    """The engine only gets a copy of the plan, so refuse here what `apply` would refuse in the file."""
+    from kubectl_upgrade.planfile.retired import require_no_retired_steps
+
+    plan = load_plan(file)
+    require_no_retired_steps(plan)
+    return plan
 
 
 def _next_commands(file: Path | None, plan: Plan | None) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ None means that the file does not set it.
 from dataclasses import dataclass
 from typing import Annotated, Literal
 
-from kubectl_upgrade.model.names import POLICY_KIND
+from kubectl_upgrade.model.names import POLICY_API_VERSION, POLICY_KIND
 from kubectl_upgrade.model.types import (
     CONTAINERD_MINOR,
     Date,
@@ -20,7 +20,6 @@ from kubectl_upgrade.model.types import (
     Text,
     WorkloadName,
 )
-from kubectl_upgrade.planfile.plan import API_VERSION
 
 _NUMBER = "(0|[1-9][0-9]{0,3})"
 _PATCH = rf"\.{_NUMBER}(-[0-9A-Za-z.-]{{1,64}})?"
@@ -100,7 +99,7 @@ class PolicyWaiver:
 class Policy(Limits):
     """The choices of `kubectl upgrade-cp plan`. A flag overrides the field of the same name."""
 
-    api_version: Annotated[str, OneOf((API_VERSION,))]
+    api_version: Annotated[str, OneOf((POLICY_API_VERSION,))]
     kind: Annotated[str, OneOf((POLICY_KIND,))]
     to: Target | None = None
     """the target version; a minor version means its newest patch"""

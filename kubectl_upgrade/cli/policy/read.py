@@ -19,12 +19,12 @@ from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.documents.problem import Problem, quote_value
 from kubectl_upgrade.documents.yaml import Document, DocumentError, read_yaml
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.names import POLICY_KIND
-from kubectl_upgrade.planfile.plan import API_VERSION, KIND, REPAIR_KIND
+from kubectl_upgrade.model.names import POLICY_API_VERSION, POLICY_KIND
+from kubectl_upgrade.planfile.plan import KIND, REPAIR_KIND
 
 _SHOWN = 10
 _FIX = "correct the file; `kubectl upgrade-cp explain guides/policy/the-policy-file` describes its fields"
-_HEADER = f"a policy begins with the lines `apiVersion: {API_VERSION}` and `kind: {POLICY_KIND}`"
+_HEADER = f"a policy begins with the lines `apiVersion: {POLICY_API_VERSION}` and `kind: {POLICY_KIND}`"
 # Lists that are empty when all their items are commented out. Any other field without a value is a mistake, and an
 # empty `select` would mean all workers.
 _MAY_BE_BLANK = ("via", "exclude", "pools", "waivers")

@@ -100,7 +100,7 @@ async def _rejection(call: StepCall[Step]) -> str | None:
         return None
     for waiver in run.plan.waivers:
         if waiver.check == pod_readmission.name:
-            pods = tuple(pod for pod in pods if waiver.covers is not None and pod.workload not in waiver.covers)
+            pods = tuple(pod for pod in pods if waiver.covers != "all" and pod.workload not in waiver.covers)
     pods = await with_gpu_access(run.world, [pod for pod in pods if pod.is_evictable], (node,))
     after = call.stage_target.hop.to if "kubelet" in call.step.CHANGES else node.kubelet
     for what, _, rejected in rejections(pods, {node.name: (KubeletRestart(node.kubelet, after, drained=False),)}):

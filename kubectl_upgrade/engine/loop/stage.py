@@ -153,10 +153,10 @@ def _lanes(stage: Stage, targets: Sequence[Target]) -> list[tuple[Sequence[Targe
     Control planes run one at a time, even in a parallel stage. If several unpack images on a shared disk, all etcd
     members and API servers slow down together, and a load balancer may drop every one of them.
     """
-    if stage.parallel:
+    if stage.workers_in_parallel:
         control_planes = [target for target in targets if isinstance(target, ControlPlane)]
         others = [target for target in targets if not isinstance(target, ControlPlane)]
-        return [(control_planes, 1), (others, stage.at_once or PARALLEL)]
+        return [(control_planes, 1), (others, stage.workers_at_once or PARALLEL)]
     if any(isinstance(target, ControlPlane | WholeCluster) for target in targets):
         return [(targets, 1)]
     # Start twice as many workers if half of them may prepare. The WorkerQueue holds those back until their turn.

@@ -28,7 +28,7 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.handlers.trials import recover_differences, run_trial
 from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_again_after_failure
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline, skips_pod_test
+from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline
 from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start
 from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_pull_baseline
 from kubectl_upgrade.engine.try_pod.scheduler import require_scheduler
@@ -85,9 +85,7 @@ STEP_TABLE: tuple[Handling[Any], ...] = (
     Handling((TryKubelet, TryControlPlane), run=run_trial, after_stage=recover_differences),
     Handling(ForecastDrains, run=run_forecast),
     Handling(TakePodBaseline, skip=skips_pod_baseline, run=run_pod_baseline, after_stage=require_pods_to_start),
-    Handling(
-        TryPod, skip=skips_pod_test, run=lambda call: run_pod_test(call, recorded_taints(call.run, call.target.name))
-    ),
+    Handling(TryPod, run=lambda call: run_pod_test(call, recorded_taints(call.run, call.target.name))),
     Handling(Hook, skip=has_run, run=run_planned_hook, diagnostics=False),
     Handling(BeforeDrain, before=require_drain_allowed),
     Handling(DrainNode, around=returning_to_service),

@@ -39,7 +39,7 @@ def finished_targets(plan: Plan, run: str, facts: Facts) -> tuple[str, ...]:
         str(stage_target)
         for stage_target in walked[:last]
         if stage_target.hop is not walked[last].hop
-        or not (stage_target.stage.parallel or isinstance(stage_target.target, Worker))
+        or not (stage_target.stage.workers_in_parallel or isinstance(stage_target.target, Worker))
     )
     return tuple(
         dict.fromkeys((*passed, *_finished_workers(plan, run, facts, [walked[index] for index in with_units])))

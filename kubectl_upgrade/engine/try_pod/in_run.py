@@ -1,6 +1,6 @@
-"""Which workers run the test pod, and what its failure means for the others."""
+"""Runs the test pod's steps, and decides what a failure means for the other workers."""
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -19,8 +19,6 @@ from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 
-# if this many workers of a pool cannot start a test pod, the cause is the same on the others
-_MOST_UNTESTED = 3
 # the same note is printed for this many workers; the run's report has all of them
 _MOST_NOTES = 3
 
@@ -38,8 +36,8 @@ def is_baseline_stage(stage: Stage) -> bool:
 class _Outcomes:
     """The results of try-pod in this apply."""
 
-    by_pool: defaultdict[str, list[bool]] = field(default_factory=lambda: defaultdict(list))
-    """`hop/pool` → for each worker that finished the step, whether it could start the pod"""
+    passed: set[str] = field(default_factory=set)
+    """each `hop/pool` in which a node has started the pod"""
     notes: Counter[str] = field(default_factory=Counter)
     """what was skipped and why → on how many workers"""
 
@@ -47,19 +45,6 @@ class _Outcomes:
 def skips_pod_baseline(call: StepCall[TakePodBaseline]) -> bool:
     """Control planes record a baseline only if the plan tests them."""
     return not (call.step.control_planes or isinstance(call.target, Worker))
-
-
-def skips_pod_test(call: StepCall[TryPod]) -> bool:
-    """Whether the target can skip the test.
-
-    A worker with an earlier attempt has to pass the test, regardless of the results on other workers.
-    """
-    if not isinstance(call.target, Worker):
-        return not call.step.control_planes
-    if call.step.every_worker or call.past.attempt(call.planned) is not None:
-        return False
-    outcomes = _outcomes_in_pool(call)
-    return any(outcomes) or len(outcomes) >= _MOST_UNTESTED
 
 
 async def run_pod_baseline(call: StepCall[TakePodBaseline]) -> None:
@@ -72,24 +57,26 @@ async def run_pod_test(call: StepCall[TryPod], earlier_taints: Collection[str]) 
     """Run try-pod, and remember whether it could test this worker. Until a worker of the pool has passed, a failure
     stops the run even within maxFailures, because the next workers would get the same change.
     """
-    run, outcomes = call.run, _outcomes_in_pool(call)
+    run, passed = call.run, call.run.state(_Outcomes).passed
+    pool = f"{call.id.hop}/{call.target.pool.name if isinstance(call.target, Worker) else ''}"
     try:
         lines = await _try_twice(call, earlier_taints)
     except StepError:
         # an autoscaler may have deleted the drained node
-        if not any(outcomes) and await run.api(lambda: read_node(run.world.cluster, call.target.name)) is not None:
+        if pool not in passed and await run.api(lambda: read_node(run.world.cluster, call.target.name)) is not None:
             run.stop.ask(f"stopped because {call.stage_target} failed")
         raise
-    outcomes.append(bool(Tag.TRIED.texts(lines)))
+    if Tag.TRIED.texts(lines):
+        passed.add(pool)
 
 
 async def _try_twice(call: StepCall[TryPod], earlier_taints: Collection[str]) -> list[str]:
-    """If every worker is tested, some pod will fail by chance, so only the failure of a second pod counts."""
+    """Among many workers, some pod will fail by chance, so only the failure of a second pod counts."""
     async with action_runner(call) as (first, action):
         try:
             return await _run_with_pod(call, first, action, earlier_taints)
         except StepError:
-            if not call.step.every_worker or first.exited is None or call.run.stop.applies_to(call.target.name):
+            if first.exited is None or call.run.stop.applies_to(call.target.name):
                 raise
     why = next(iter(Tag.FAILED.texts(first.printed.lines)), "the first one has failed")
     call.run.note(f"{call.target.name}: starting a second test pod: {why}")
@@ -130,8 +117,3 @@ async def _run_with_pod(
 
     await call.step.run(replace(context, notify=notify))
     return runner.printed.lines
-
-
-def _outcomes_in_pool(call: StepCall[TryPod]) -> list[bool]:
-    pool = call.target.pool.name if isinstance(call.target, Worker) else ""
-    return call.run.state(_Outcomes).by_pool[f"{call.id.hop}/{pool}"]

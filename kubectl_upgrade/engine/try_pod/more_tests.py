@@ -52,7 +52,7 @@ async def check_earlier_baselines(run: Run, nodes: Sequence[StageTarget]) -> Non
         elif host.pod_test.baseline is not None and not host.pod_test.baseline.network_error:
             starts[name] = PodStart("started")
     failed = [node for node in earlier if node.target.name not in starts]
-    await run_limited(partial(take_baseline, run), failed, earlier[0].stage.at_once or PARALLEL)
+    await run_limited(partial(take_baseline, run), failed, earlier[0].stage.workers_at_once or PARALLEL)
 
 
 async def take_baseline(run: Run, node: StageTarget) -> None:

@@ -96,7 +96,7 @@ async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
     nodes = await run.api(run.node_list.fresh)
     receivers = _Receivers(run, nodes, _receivers(nodes), starts)
     await receivers.read_network()
-    excuse, at_once = _why_not_required(run.plan, stage), stage.at_once or PARALLEL
+    excuse, at_once = _why_not_required(run.plan), stage.workers_at_once or PARALLEL
     if not excuse and (receivers.broken() or _failed(starts) or not tested):
         await _test_the_rest(receivers, targets, at_once)
         await _test_again(receivers, tested, at_once)
@@ -123,14 +123,14 @@ def _is_drained(plan: Plan, name: str) -> bool:
     )
 
 
-def _why_not_required(plan: Plan, stage: Stage) -> str:
+def _why_not_required(plan: Plan) -> str:
     if not plan.steps_of(DrainNode):
         return "the plan drains no node"
     if plan.is_rollback:
         return "the plan is a rollback"
     if any(waiver.check == TakePodBaseline.NAME for waiver in plan.waivers):
         return f"{TakePodBaseline.NAME} is waived"
-    return "" if stage.steps_of(TakePodBaseline)[0].required else "the plan does not require the test"
+    return ""
 
 
 def _receivers(nodes: Sequence[NodeObject]) -> list[str]:

@@ -1,8 +1,7 @@
 #!/bin/sh
 # Restore this control plane's static pods as they were before an upgrade, in one restart: the manifests from BACKUP
 # (1a2b3c4d-v1.37.3), whose API server is of VERSION (v1.36.3). The kubelet is not changed. With etcd=TAG, etcd gets that image
-# instead of the backup's. If a component does not become ready, the current manifests are restored. apiserver-grace=SECONDS and
-# nudge-kubelet=yes, which plans of earlier releases pass, are ignored.
+# instead of the backup's. If a component does not become ready, the current manifests are restored.
 # With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
@@ -14,8 +13,10 @@ shift 2
 for further; do
     case $further in
         hold-connections) hold=yes ;;
-        etcd=*) pin=$further ;;
-        *) check_argument PIN "$further" 'apiserver-grace=([5-9]|[12][0-9])|nudge-kubelet=yes' ;;
+        *)
+            check_argument PIN "$further" 'etcd=.+'
+            pin=$further
+            ;;
     esac
 done
 

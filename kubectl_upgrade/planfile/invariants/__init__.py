@@ -59,7 +59,10 @@ from kubectl_upgrade.planfile.invariants.stages import (
     windows_open,
 )
 from kubectl_upgrade.planfile.invariants.stored_data import storage_settings_are_kept
-from kubectl_upgrade.planfile.invariants.try_pod import nothing_changes_after_the_test_pod
+from kubectl_upgrade.planfile.invariants.try_pod import (
+    nothing_changes_after_the_test_pod,
+    tested_control_planes_have_a_baseline,
+)
 from kubectl_upgrade.planfile.invariants.two_steps import (
     emulated_minors_are_the_hops,
     emulation_begins_and_ends,
@@ -110,6 +113,7 @@ _ALWAYS = (
     nodes_are_marked,
     kubelets_change_on_drained_nodes,
     nothing_changes_after_the_test_pod,
+    tested_control_planes_have_a_baseline,
     hooks_run_at_their_moment,
     hooks_have_one_file,
     nodes_are_maintained_while_drained,

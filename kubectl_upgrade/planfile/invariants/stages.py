@@ -82,17 +82,21 @@ def many_at_once_is_safe(resolved: ResolvedPlan) -> Iterator[Problem]:
             yield Problem(
                 (*where, "maxUnavailable"), "maxUnavailable is only allowed in a stage for a pool", "target a pool"
             )
-        if spec.parallel and spec.max_unavailable is not None:
-            yield Problem((*where, "parallel"), "a parallel stage cannot have maxUnavailable", "keep one of them")
-        if spec.at_once is not None and not spec.parallel:
-            yield Problem((*where, "atOnce"), "this field requires workersInParallel: true", "remove it")
+        if spec.workers_in_parallel and spec.max_unavailable is not None:
+            yield Problem(
+                (*where, "workersInParallel"), "a parallel stage cannot have maxUnavailable", "keep one of them"
+            )
+        if spec.workers_at_once is not None and not spec.workers_in_parallel:
+            yield Problem((*where, "workersAtOnce"), "this field requires workersInParallel: true", "remove it")
         disruptive = next((planned.step.NAME for planned in spec.steps if _disrupts(planned.step)), None)
         if disruptive is None:
             continue
-        if spec.parallel:
+        if spec.workers_in_parallel:
             message = f"running {disruptive} in parallel would make all targets unavailable at once"
             yield Problem(
-                (*where, "parallel"), message, "remove this field; a stage for a pool can use maxUnavailable instead"
+                (*where, "workersInParallel"),
+                message,
+                "remove this field; a stage for a pool can use maxUnavailable instead",
             )
         if spec.max_failures and stage.control_planes:
             message = f"after {disruptive} has failed on one control plane, the run must not continue with another"
@@ -103,7 +107,7 @@ def only_waiting_nodes_prepare_ahead(resolved: ResolvedPlan) -> Iterator[Problem
     """Only control planes and the workers of a pool wait for their turn, so only they can prepare in the meantime."""
     for stage in resolved.stages:
         takes_turns = stage.stage.works_on_pool or len(stage.control_planes) == len(stage.targets)
-        if stage.stage.prepare_ahead and (stage.stage.parallel or not takes_turns):
+        if stage.stage.prepare_ahead and (stage.stage.workers_in_parallel or not takes_turns):
             message = "prepareAhead is only allowed in a non-parallel stage that upgrades a pool or control planes"
             yield Problem((*stage.where, "prepareAhead"), message, "remove it")
 

@@ -18,7 +18,7 @@ from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, Resol
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.traits import installs_kubelet_package
 from kubectl_upgrade.steps.waits import WaitControlPlane
 
@@ -95,10 +95,11 @@ def rollback_steps_name_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
     for stage in resolved.stages:
         for index, step in stage.steps(Step):
             restored = restored or ("apiserver" in step.CHANGES and bool(stage.control_planes))
-            is_newer = getattr(step, "version", None) == stage.hop.from_
+            field = "before" if isinstance(step, BackupEtcd) else "version"
+            is_newer = getattr(step, field, None) == stage.hop.from_
             if is_newer and (restored or not isinstance(step, WaitControlPlane)):
                 message = f"{step.NAME} refers to {stage.hop.from_}, but this rollback returns to {stage.hop.to}"
-                yield Problem(stage.at(index, "with", "version"), message, f"set it to {stage.hop.to}")
+                yield Problem(stage.at(index, "with", field), message, f"set it to {stage.hop.to}")
 
 
 def hops_are_single_minors(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -153,7 +154,7 @@ def steps_name_the_hop(resolved: ResolvedPlan) -> Iterator[Problem]:
         for index, step in stage.steps(Step):
             for field in fields(step):
                 version = getattr(step, field.name)
-                is_from = before or field.name == "previous"
+                is_from = before or field.name == "keep_images_from"
                 wanted, how = (stage.hop.from_, "from") if is_from else (stage.hop.to, "to")
                 if isinstance(version, Version) and version != wanted:
                     where = stage.at(index, "with", camel(field.name))

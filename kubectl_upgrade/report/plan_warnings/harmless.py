@@ -16,7 +16,6 @@ SAFEST = {
     "unmanagedPods": "stop",
     "unfinishedWork": "wait",
     "keepMajority": True,
-    "everyWorker": True,
     "pause": True,
 }
 # a timeout may also be shortened, down to this

@@ -5,7 +5,6 @@ are in `evictions.py`. A cordon is annotated with the run's ID, so that a run ne
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field
 from functools import partial
 from typing import Literal
 
@@ -23,9 +22,9 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.types import Seconds
-from kubectl_upgrade.model.wait_limit import WaitLimit
+from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS, WaitLimit
 from kubectl_upgrade.steps.api_objects import change_node, read_node
-from kubectl_upgrade.steps.base import SHOWN, EvictionRefusedError, Permission, Step, StepContext, step
+from kubectl_upgrade.steps.base import EvictionRefusedError, Permission, Step, StepContext, step
 from kubectl_upgrade.steps.draining.delays import expected_delays
 from kubectl_upgrade.steps.draining.evictions import Evictions
 from kubectl_upgrade.steps.draining.surge import cancel_restarts, surged_deployment
@@ -65,7 +64,7 @@ class DrainNode(Step):
     If a pod would lose state in an emptyDir or a hostPath, and `mayLose` does not name it, nothing is evicted: the run
     skips a worker, and stops at a control plane node.
 
-    A drain has up to three phases, which share its timeout. First, with `unfinishedWork`, it waits for pods whose work
+    A drain has up to three phases, which share its timeout. First, it waits for pods whose `unfinishedWork`
     an eviction would lose. Then it evicts most pods. Last, it evicts the pods that cannot run on another node and whose
     workload is down without them. A phase ends early enough to leave the later ones time for their evictions.
 
@@ -75,27 +74,27 @@ class DrainNode(Step):
     with the other nodes.
     """
 
-    timeout_seconds: Seconds = field(default=900, metadata=SHOWN)
-    max_timeout_seconds: Seconds | None = None
+    timeout_seconds: Seconds = DRAIN_SECONDS
+    max_timeout_seconds: Seconds = DRAIN_CAP_SECONDS
     """the total to which the timeout may be extended. The timeout starts again after each progress, and while the
     drain may be waiting for a node that the run has drained earlier. It is longer if a pod's grace period, probes or
-    activeDeadlineSeconds need more time. Without this field, `timeoutSeconds` limits the whole drain
+    activeDeadlineSeconds need more time. If it equals `timeoutSeconds`, that limits the whole drain
     """
-    on_timeout: Literal["stop", "skip-node"] = field(default="stop", metadata=SHOWN)
+    on_timeout: Literal["stop", "skip-node"] = "stop"
     """`skip-node`: leave this worker at its version and continue with the others; the run ends with a list of skipped
     nodes
     """
-    empty_dir: Literal["delete", "stop"] = field(default="delete", metadata=SHOWN)
+    empty_dir: Literal["delete", "stop"] = "delete"
     """what to do with pods that have emptyDir volumes for scratch space, which an eviction deletes"""
-    unmanaged_pods: Literal["delete", "stop"] = field(default="stop", metadata=SHOWN)
+    unmanaged_pods: Literal["delete", "stop"] = "stop"
     """what to do with pods that no controller would recreate, unless `mayLose` or a waiver names them"""
-    unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "evict"
+    unfinished_work: Literal["evict", "wait", "wait-then-evict"] = "wait"
     """what to do with pods whose work an eviction would lose. These are pods without a controller that run to
     completion, pods of Jobs with no retry left, busy GitHub runners, and pods that can finish and have an autoscaler's
     do-not-evict annotation. With `wait`, if they do not finish in time, the run skips a worker, or stops at a control
     plane
     """
-    keep_majority: bool = False
+    keep_majority: bool = True
     """keep a majority of each StatefulSet Ready if it has no PodDisruptionBudget"""
     failed_surge: Literal["stop", "evict"] = "stop"
     """what to do if a rolling restart does not replace the only pod of a Deployment in `surge`. `evict`: cancel the
@@ -111,7 +110,7 @@ class DrainNode(Step):
 
     @property
     def cap_seconds(self) -> int:
-        return max(self.timeout_seconds, self.max_timeout_seconds or 0)
+        return max(self.timeout_seconds, self.max_timeout_seconds)
 
     async def run(self, context: StepContext) -> None:
         limit = WaitLimit(self.timeout_seconds, self.cap_seconds)

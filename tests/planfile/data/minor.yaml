@@ -8,7 +8,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...
 # You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
 # well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.1"
 cluster: {name: lab, uid: a51146d3-8077-4f99-aeba-84cf1d5e9b24, caHash: sha256:a51146d38077ff992eba84cf1d5e9b249073503eb74868699016153b031a38f7, from: v1.34.4, to: v1.35.4}

@@ -8,7 +8,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...
 # You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
 # well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.1"
 cluster: {name: small, uid: 81db8ebb-bbc6-4c6c-aad4-a6aa92b76e0c, caHash: sha256:81db8ebbbbc69c6c6ad4a6aa92b76e0c08af547da236b9e2c9dbe1d8285a8130, from: v1.35.4, to: v1.35.9}

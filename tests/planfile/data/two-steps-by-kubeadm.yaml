@@ -9,7 +9,7 @@
 #   kubectl upgrade-cp apply PLAN --digest sha256:...
 # You may edit it: `apply` refuses an edit that makes it unsafe. If the cluster has changed since, `apply` refuses it as
 # well: plan again. It holds no dates and nothing about the machine where it was made, so git shows real changes only.
-apiVersion: upgrade-cp/v1
+apiVersion: upgrade-cp/v2
 kind: UpgradePlan
 madeBy: "0.1"
 cluster: {name: sample, uid: e57f8628-b39f-45ce-91d2-9f598e8027e9, caHash: sha256:517b263282c116e51d9e4a6e961933aef345b6cecd1ac7ebd56068c86026080f, from: v1.36.3, to: v1.37.3}
@@ -90,8 +90,8 @@ hops:
   # All 6 nodes, control planes one at a time, then 2 side by side: fetch packages; ask the new kubelet whether it would start; pull images.
   - stage: prepare
     targets: all
-    parallel: true
-    atOnce: 2
+    workersInParallel: true
+    workersAtOnce: 2
     steps:
     - {do: fetch-packages, with: {version: v1.37.3}}
     - {do: try-kubelet, with: {version: v1.37.3}}
@@ -99,7 +99,7 @@ hops:
   # cp1, cp2, cp3, one at a time: pull etcd's image.
   - stage: prepare-etcd
     targets: [cp1, cp2, cp3]
-    parallel: true
+    workersInParallel: true
     steps:
     - {do: pull-etcd, with: {version: v1.36.3, tag: 3.6.11-0}}
   # cp1, cp2, cp3, one at a time: back up etcd and /etc/kubernetes.
@@ -107,7 +107,7 @@ hops:
   - stage: backup
     targets: [cp1, cp2, cp3]
     steps:
-    - {do: backup-etcd, with: {version: v1.37.3}}
+    - {do: backup-etcd, with: {before: v1.37.3}}
   # cp1, cp2, cp3, one at a time: try the new control plane on a copy of the data.
   - stage: trial
     targets: [cp1, cp2, cp3]

@@ -135,7 +135,7 @@ steps_name_the_hop:
   new: |2
       - stage: prepare
         targets: all
-        parallel: true
+        workersInParallel: true
         steps:
         - {do: fetch-packages, with: {version: v1.35.3}}
         - {do: pull-images, with: {version: v1.35.4}}
@@ -251,18 +251,18 @@ backups_are_of_control_planes:
   old: |2
         - {do: mark-node}
   new: |2
-        - {do: backup-etcd, with: {version: v1.35.4}}
+        - {do: backup-etcd, with: {before: v1.35.4}}
         - {do: mark-node}
 
 many_at_once_is_safe:
 - message: running drain-node in parallel
-  line: 'parallel: true'
+  line: 'workersInParallel: true'
   old: |2
       # cp1: install kubeadm; kubeadm upgrade apply.
   new: |2
       - stage: prepare
         targets: all
-        parallel: true
+        workersInParallel: true
         steps:
         - {do: fetch-packages, with: {version: v1.35.4}}
         - {do: mark-node}
@@ -272,35 +272,35 @@ many_at_once_is_safe:
         - {do: unmark-node}
       # cp1: install kubeadm; kubeadm upgrade apply.
 - message: would make all targets unavailable at once
-  line: 'parallel: true'
+  line: 'workersInParallel: true'
   stage: other-control-planes
   old: |2
         targets: [cp2, cp3]
   new: |2
         targets: [cp2, cp3]
-        parallel: true
+        workersInParallel: true
 - message: would make all targets unavailable at once
-  line: 'parallel: true'
+  line: 'workersInParallel: true'
   stage: workers
   old: |2
         maxUnavailable: 10%
   new: |2
-        parallel: true
+        workersInParallel: true
 - message: requires workersInParallel
-  line: 'atOnce: 4'
+  line: 'workersAtOnce: 4'
   stage: workers
   old: |2
         maxUnavailable: 10%
   new: |2
         maxUnavailable: 10%
-        atOnce: 4
+        workersAtOnce: 4
 - message: cannot have maxUnavailable
-  line: 'parallel: true'
+  line: 'workersInParallel: true'
   stage: workers
   old: |2
         maxUnavailable: 10%
   new: |2
-        parallel: true
+        workersInParallel: true
         maxUnavailable: 10%
 - message: maxUnavailable is only allowed in a stage for a pool
   line: 'maxUnavailable: 100%'
@@ -390,7 +390,7 @@ what_runs_is_installed_first:
   new: |2
       - stage: prepare
         targets: all
-        parallel: true
+        workersInParallel: true
         steps:
         - {do: pull-images, with: {version: v1.35.4}}
         - {do: fetch-packages, with: {version: v1.35.4}}
@@ -512,8 +512,15 @@ nothing_changes_after_the_test_pod:
   old: |2
         - {do: install-kubelet, with: {version: v1.35.4}}
   new: |2
-        - {do: try-pod, with: {final: true}}
+        - {do: try-pod}
         - {do: install-kubelet, with: {version: v1.35.4}}
+
+tested_control_planes_have_a_baseline:
+- message: try-pod tests control planes, but take-pod-baseline records no baseline on them
+  line: 'take-pod-baseline'
+  stage: control-plane-kubelets
+  old: '- {do: uncordon-node}'
+  new: "- {do: take-pod-baseline}\n    - {do: try-pod}\n    - {do: uncordon-node}"
 
 steps_have_their_waits:
 - message: wait-node without a version would not wait for the kubelet of this hop
@@ -841,7 +848,7 @@ windows_open:
   new: |2
       - stage: images
         targets: all
-        parallel: true
+        workersInParallel: true
         window: {from: "22:00", to: "04:00", zone: UTC}
         steps:
         - {do: pull-images, with: {version: v1.35.4}}
@@ -947,9 +954,9 @@ etcd_is_told_before_it_goes_back:
   rollback: true
   old: |-
     restore-control-plane, with: {version: v1.36.3, etcdTag: 3.6.11-0}}
-        - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-        - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-        - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+        - {do: wait-node, with: {version: v1.36.3}}
+        - {do: wait-control-plane, with: {version: v1.36.3}}
+        - {do: wait-etcd, with: {members: 3}}
         - {do: uncordon-node}
         - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
         - {do: unmark-node}
@@ -961,9 +968,9 @@ etcd_is_told_before_it_goes_back:
         - {do: restore-control-plane, with: {version: v1.36.3}}
   new: |-
     restore-control-plane, with: {version: v1.36.3}}
-        - {do: wait-node, with: {version: v1.36.3, timeoutSeconds: 300}}
-        - {do: wait-control-plane, with: {version: v1.36.3, timeoutSeconds: 600}}
-        - {do: wait-etcd, with: {members: 3, timeoutSeconds: 300}}
+        - {do: wait-node, with: {version: v1.36.3}}
+        - {do: wait-control-plane, with: {version: v1.36.3}}
+        - {do: wait-etcd, with: {members: 3}}
         - {do: uncordon-node}
         - {do: install-kubeadm, with: {version: v1.36.3, back: true}}
         - {do: unmark-node}
