@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade import node as scripts
 from kubectl_upgrade.repair.findings import line_of, timestamp
 from tests.node import real_etcd
 from tests.repair.model import BACKUP
@@ -114,6 +115,19 @@ async def test_a_member_that_was_restored_with_the_default_peer_url_stays(member
     site.cluster.change("cp1", expired=True)
     plan = await site.plan()
     assert (plan.renewal.together, plan.etcd) == (("cp1",), None)
+
+
+def test_a_peer_whose_certificate_is_not_trusted_is_still_listening(members):
+    site = members(3)
+    site.stop("cp3")
+    pki = "/etc/kubernetes/pki/etcd"
+    site.machines["cp1"].must(
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=another-ca "
+        f"-keyout /another.key -out {pki}/ca.crt"
+    )
+    site.machines["cp1"].write("/fact", scripts.fact("repair-peers"))
+    lines = site.machines["cp1"].must("sh /fact 192.0.2.12 192.0.2.13").splitlines()
+    assert sorted(lines) == ["listening 192.0.2.12", "refused 192.0.2.13"]
 
 
 async def test_a_stopped_empty_member_does_not_hide_the_others(members):

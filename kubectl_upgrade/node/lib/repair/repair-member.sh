@@ -88,10 +88,12 @@ connection_state() {
     local url="$1" output code=0
     shift
     output=$(etcd_curl "$url/version" "$@" --output /dev/null --write-out '\n%{time_connect}') || code=$?
-    # curl's last line is the time that it took to connect, which is zero if it did not.
-    case $(last_line "$output") in
-        *[1-9]*) echo listening ;;
-        *) case $code in 7) echo refused ;; 28) echo silent ;; esac ;;
+    # The last line is the time that it took to connect. Some versions of curl, such as 7.88, leave it at zero if the TLS handshake
+    # fails, so the exit codes of errors that can only follow a connection count too.
+    case $code:$(last_line "$output") in
+        *:*[1-9]* | 35:* | 5[12568]:* | 60:* | 77:*) echo listening ;;
+        7:*) echo refused ;;
+        28:*) echo silent ;;
     esac
 }
 
