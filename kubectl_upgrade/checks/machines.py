@@ -68,14 +68,6 @@ def machine_deployments(facts: Facts, context: CheckContext) -> Iterator[Finding
         )
     for deployment in machines.groups:
         yield from _deployment(deployment, context)
-    for cluster in machines.topologies:
-        if cluster.pools_unread:
-            yield Finding(
-                Level.WARN,
-                f"the MachinePools of Cluster {cluster} also get the new version, but apply cannot check or wait for "
-                f"them: {cluster.pools_unread}",
-                fix="grant the permission, or watch their rollout yourself; a second hop is refused until it has ended",
-            )
     for name, why in machines.elsewhere.items():
         yield Finding(Level.INFO, f"{name} is not upgraded: {why}")
     yield from _not_replaced(facts, machines, context)
@@ -137,7 +129,6 @@ def _strategy(group: DeploymentObject) -> Iterator[Finding]:
 def _not_replaced(facts: Facts, machines: Machines, context: CheckContext) -> Iterator[Finding]:
     """Nodes of Machines that no MachineDeployment of this cluster replaces."""
     rolling = {group.uid for group in machines.groups if group.replaces_machines}
-    pools_unread = any(cluster.pools_unread for cluster in machines.topologies)
     by_owner: dict[str, list[str]] = {}
     for node in facts.workers:
         owner = machines.owners.get(node.name)
@@ -151,7 +142,7 @@ def _not_replaced(facts: Facts, machines: Machines, context: CheckContext) -> It
             )
             fix = f"replace it through {owner.owner}; a kubelet may be at most {KUBELET_MAY_LAG} minor versions behind"
             yield Finding(Level.BLOCKER, message, node=node.name, fix=fix, waivable=False)
-        elif not owner.deployment and not (pools_unread and owner.owner.startswith("MachinePool/")):
+        elif not owner.deployment:
             where = "" if owner.here else ", which has no Machine in this cluster's API"
             by_owner.setdefault(f"{owner.owner}{where}", []).append(node.name)
     for owner_text, names in by_owner.items():

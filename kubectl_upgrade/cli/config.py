@@ -22,6 +22,7 @@ from kubectl_upgrade.model.names import (
     OFFICIAL_PACKAGES_URL,
 )
 from kubectl_upgrade.model.units import duration_seconds
+from kubectl_upgrade.older_formats.settings import convert_setting
 
 _CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
 
@@ -98,7 +99,7 @@ SETTINGS = {
     "ssh.become": Setting("how that user becomes root", _matching("sudo|doas", "sudo or doas"), "sudo"),
     "ssh.bundle": Setting(
         "whether scripts are `uploaded` for each run, or already `installed` on the nodes",
-        _matching("uploaded|installed|brought", _BUNDLES),  # earlier releases said `brought` for `uploaded`
+        _matching("uploaded|installed", _BUNDLES),
         "uploaded",
     ),
     "ssh.config": Setting("ssh configuration file", _path),
@@ -256,4 +257,4 @@ def _entries(path: Path) -> Iterator[tuple[str, str]]:
                 raise UsageError(f"{path}: there is no setting {key!r}", fix=_instead_of(key))
             if isinstance(text, dict | list | None):
                 raise UsageError(f"{path}: {key} needs a single value", fix="give it one, or remove the setting")
-            yield key, str(text)
+            yield key, convert_setting(key, str(text))

@@ -147,7 +147,7 @@ class _OneHop:
             if (upgrades or reconfigures_untried) and not self.hop.steps_of(step):
                 yield (
                     what,
-                    f"the plan has no step {step.NAME}, because of --no-trial or because an older version made it",
+                    f"the plan has no step {step.NAME}, as with --no-trial",
                 )
 
 

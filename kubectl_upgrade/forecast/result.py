@@ -113,7 +113,7 @@ class Forecast:
         """Everything, also the workloads without effects."""
         return {
             "drains": self.drains,
-            "rehearsed": self.evaluated,  # the key of earlier releases
+            "rehearsed": self.evaluated,
             "seconds": round(self.seconds, 1),
             "incomplete": self.incomplete,
             "workloads": [

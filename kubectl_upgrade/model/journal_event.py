@@ -1,6 +1,6 @@
 """The events in a run's journal, with their fields. journal_entry.py converts them to and from the stored JSON.
 
-To add an event, add a class with `@_event`. To add a field, give it a default, because older journals lack it.
+To add an event, add a class with `@_event`. To add a field, give it a default, because stored journals lack it.
 Names are stored, so they never change. A field's value must be JSON, so nested objects are TypedDicts.
 """
 
@@ -264,10 +264,8 @@ class Health(JournalEvent):
     workloads: int
     """how many were compared"""
     excuses: Sequence[StoredExcuse] = ()
-    not_healthy: Sequence[str] = field(default=(), metadata={OMIT_EMPTY: True})
-    """earlier releases stored each excuse here instead, as `workload (reason)`"""
     comparison: StoredComparison | None = None
-    """None in earlier releases"""
+    """None if the run has recorded no comparison"""
 
 
 @_event("outages")
@@ -396,8 +394,7 @@ class Availability(JournalEvent):
     """The figures of the availability probe in one apply so far. The subject is the object that it writes."""
 
     since: str
-    until: str | None = None
-    """None in earlier releases, whose figures end at the time of the entry"""
+    until: str
     reads: RequestFigures
     writes: RequestFigures
     suspended: Sequence[Period] = field(default=(), metadata={OMIT_EMPTY: True})

@@ -153,8 +153,6 @@ class ClusterObject:
     """those that do not get a new version → the annotation that prevents it"""
     concurrency: int = 1
     """how many MachineDeployments its topology upgrades at a time"""
-    pools_unread: str = ""
-    """why the MachinePools of its topology could not be read"""
     rolled_out_by: str = ""
     """as in DeploymentObject"""
 

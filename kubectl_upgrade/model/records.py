@@ -91,7 +91,7 @@ class Backup:
     complete: bool = True
     """False while it is being written, and permanently if that was interrupted"""
     objects: bool = False
-    """it contains kubeadm's ConfigMaps and add-ons; earlier versions of this tool did not save them"""
+    """it contains kubeadm's ConfigMaps and add-ons"""
     images: Mapping[str, str] = field(default_factory=dict)
     """kube-apiserver and etcd → image in the manifest"""
     emulating: bool = False
@@ -99,4 +99,4 @@ class Backup:
     on_demand: bool = False
     """it belongs to no upgrade, so no rollback uses it; its name has the version that the cluster was running"""
     uploads: bool = False
-    """its run used a downloads directory; earlier versions of this tool did not record that"""
+    """its run used a downloads directory"""

@@ -4,7 +4,6 @@ lib/tagged-lines.sh prints them, and only this module parses them. Journals and 
 lines, so a tag never changes. The text after it may.
 """
 
-import re
 from collections.abc import Iterable
 from enum import Enum
 
@@ -55,11 +54,7 @@ class Tag(Enum):
 
     def text(self, line: str) -> str | None:
         """What follows this tag; None if the line has another tag, or none."""
-        if line.startswith(self.value):
-            return line.removeprefix(self.value)
-        pattern, template = _RELEASED.get(self, (None, ""))
-        match = pattern.fullmatch(line) if pattern else None
-        return match.expand(template) if match else None
+        return line.removeprefix(self.value) if line.startswith(self.value) else None
 
     def texts(self, lines: Iterable[str]) -> list[str]:
         """What follows this tag, for each line that has it."""
@@ -72,11 +67,6 @@ class Tag(Enum):
 
 
 _FIELDS = {Tag.DOCUMENT: 3, Tag.UPDATE: 3, Tag.HELD: 3, Tag.KERNEL: 2}
-# What released versions printed instead, and its text. A run may be resumed after such an action has ended.
-_RELEASED = {
-    Tag.WARNING: (re.compile(r"Kernel \S+ is installed but was not booted.*"), r"\g<0>"),
-    Tag.TRIED: (re.compile(r"Tried (before, .*)"), r"\1"),
-}
 
 
 def lines_with_tag(lines: Iterable[str], *tags: Tag) -> list[str]:

@@ -8,8 +8,8 @@ class PodBaseline:
     """The conditions under which a test pod ran on the node before the run."""
 
     namespace: str
-    taints: tuple[str, ...] | None
-    """IDs of the node's taints; None in the baseline of an earlier release, which did not record them"""
+    taints: tuple[str, ...]
+    """IDs of the node's taints"""
     network_error: str = ""
     """what failed first, as in `cannot resolve a name: …`; empty if the pod had a network"""
 

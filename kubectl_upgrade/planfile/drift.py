@@ -25,8 +25,6 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.skipped_targets import Skipped, managed_skipped, skipped_workers
 
-# kubeadm has had these fields since v1.31. The first release of this tool also recorded them for older clusters.
-_DISABLED, _DISABLED_SINCE = frozenset({"dns_disabled", "proxy_disabled"}), 31
 # these versions come from mirror pods in the API, which lag a few seconds behind the node
 _COMPONENTS = ("apiserver", "controllerManager", "scheduler")
 
@@ -105,7 +103,7 @@ def _configuration(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Dri
     """Compare kubeadm's configuration with the plan.
 
     Before a rollback restores kubeadm's objects, they must be as they were reviewed. Afterwards they must match what
-    was restored, which the plans of earlier releases do not record.
+    was restored.
     """
     live_hashes = facts.replaced_objects or ReplacedObjects()
     if plan.reviewed_configuration is not None:
@@ -116,8 +114,6 @@ def _configuration(plan: Plan, facts: Facts, progress: Progress) -> Iterator[Dri
     if restored == "no" and plan.replaced_objects is not None:
         yield from _compare_hashes("replacedObjects", plan.replaced_objects, live_hashes)
         return
-    if restored == "yes" and plan.replaced_objects is None:
-        return  # a plan of an earlier release
     yield from _cluster_configuration(plan, facts)
 
 
@@ -131,10 +127,8 @@ def _compare_hashes(
 def _cluster_configuration(plan: Plan, facts: Facts) -> Iterator[Drift]:
     """Compare the settings of the ClusterConfiguration that the plan records."""
     planned, live = plan.cluster_configuration, facts.kubeadm_config
-    skipped = _DISABLED if plan.cluster.from_.minor < _DISABLED_SINCE else ()
     for setting in (field.name for field in fields(planned)):
-        if setting not in skipped:
-            yield from _compare(f"clusterConfiguration.{setting}", getattr(planned, setting), getattr(live, setting))
+        yield from _compare(f"clusterConfiguration.{setting}", getattr(planned, setting), getattr(live, setting))
 
 
 def _cluster_versions(plan: Plan, progress: Progress) -> set[Version]:
@@ -173,9 +167,6 @@ def _control_plane(plan: Plan, entry: ControlPlane, facts: Facts, progress: Prog
     ):
         yield from _compare(f"{at}.cordoned", entry.cordoned, node.cordoned)
     want = expected_state(plan, entry, progress)
-    if entry.repository == "none":
-        # Earlier releases saw no minor in a name such as kubernetes-1.35. One with the target's minor is not switched.
-        want.allowed["repository"] = (plan.cluster.to.line, "none")
     yield from _versions(entry, facts, node, want)
     host = facts.hosts.get(entry.name)
     if isinstance(host, HostFacts):

@@ -71,7 +71,7 @@ class Stages:
                 fix="choose other data: kubectl upgrade-cp plan --repair --restore BACKUP-OR-PATH -o FILE",
                 resumable=False,
             )
-        # a restore that has begun keeps its node, even if an earlier release has chosen it by another rule
+        # a restore that has begun keeps its node, or there could be two etcd clusters
         begun = [name for name in copies if self.run.earlier_attempt(StepId(HOP, "restore", name, "restore-etcd"))]
         self.source = max(sorted(begun or copies), key=lambda name: (copies[name], name not in self.damaged))
         self.run.note(f"the newest intact copy is on {self.source}, at revision {copies[self.source]}")

@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import dataclass
+from pathlib import Path
 
 from kubectl_upgrade.engine.remote.actions import unit_stem
 from kubectl_upgrade.model import journal_event
@@ -56,9 +57,7 @@ def _failed_step(run: StoredRun, at: str, event: journal_event.StepFailed) -> Fa
     if event.output is None and not _QUOTES_OUTPUT.search(error):
         why = "This step has no output other than the error above."
         return FailedStep(step=str(step), at=at, error=error, output=None, why_no_output=why)
-    # released versions saved only the output of hooks, under the name that diagnostics have
-    is_old_hook = event.output is None and "your hook" in error.partition("\n")[0]
-    file = run.folder / (step.file if is_old_hook else step.output_file)
+    file = run.folder / Path(event.output or step.output_file).name
     try:
         return FailedStep(step=str(step), at=at, error=error, output=file.read_text(errors="replace"))
     except OSError as failure:

@@ -266,7 +266,7 @@ class _Replay:
                 # steps that the last apply left open stay open: the journal does not know when they ended
                 self._open.clear()
                 applies.append(Apply(who=event.subject, tool=event.tool, began=at, ended=at))
-            elif not applies:  # the first entries may be lost, or older versions wrote none
+            elif not applies:  # the first entries may be lost
                 applies.append(Apply(who="", began=at, ended=at))
             self._take(event, at)
             applies[-1].ended = at
@@ -295,7 +295,7 @@ class _Replay:
                 self._report.state = "withdrawn"
 
     def _soak(self, event: journal_event.Soaked, at: datetime) -> None:
-        if event.seconds is None:  # earlier releases did not record it
+        if event.seconds is None:
             return
         began = at - timedelta(seconds=event.seconds)
         for name in self._targets.keys() & event.nodes:

@@ -124,7 +124,7 @@ def impact_sections(report: RunReport) -> dict[str, list[str]]:
 
 
 def _has_recorded_losses(report: RunReport) -> bool:
-    """Earlier releases recorded no losses. Their plans do not say which ones to expect either."""
+    """A run that has evicted pods has recorded their losses only if its plan lists the expected ones."""
     plan = report.plan
     has_evicted = any(work.step == DrainNode.NAME for target in report.targets for work in target.works)
     return isinstance(plan, Plan) and bool(

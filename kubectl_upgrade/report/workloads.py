@@ -12,16 +12,10 @@ if TYPE_CHECKING:
     from kubectl_upgrade.report.skipped_trials import SkippedTrial
 
 _NAMED = 4
-# earlier releases recorded each excuse as `workload (reason)`
-_RELEASED_REASONS = {
-    "ignored": Kind.IGNORED,
-    "redeployed during the run": Kind.REDEPLOYED,
-    "failed where the run had changed nothing": Kind.UNRELATED,
-}
 
 
 def comparison_of(health: journal_event.Health | None) -> Comparison | None:
-    """None for a run of an earlier release, and for one that has not reached its end."""
+    """None if the run has recorded none, for example because it has not reached its end."""
     return Comparison.of(health.comparison) if health and health.comparison else None
 
 
@@ -38,13 +32,7 @@ def health_verdict(health: journal_event.Health | None) -> str:
 
 def gate_excuses(health: journal_event.Health | None) -> list[Excuse]:
     """The excuses that the health gate has used."""
-    if health is None:
-        return []
-    released = (text.removesuffix(")").rpartition(" (") for text in health.not_healthy)
-    return [
-        *map(Excuse.of, health.excuses),
-        *(Excuse(_RELEASED_REASONS.get(why, Kind.NOT_COMPARED), subject, why) for subject, _, why in released),
-    ]
+    return list(map(Excuse.of, health.excuses)) if health else []
 
 
 def all_excuses(health: journal_event.Health | None, skipped: Iterable[SkippedTrial]) -> list[Excuse]:

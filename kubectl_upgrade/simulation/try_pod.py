@@ -1,6 +1,6 @@
 """The test pod on a simulated worker. `Node.pod_network_faults` says what does not work there.
 
-Without an outcome in their arguments, the actions are those of released versions, which started a static pod.
+The outcome is optional, because the recordings in tests/data/traces lack it.
 """
 
 from kubectl_upgrade.model.tagged_lines import Tag

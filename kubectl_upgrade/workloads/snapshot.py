@@ -110,7 +110,7 @@ class Snapshot:
     """A subject that is absent lacks nothing, so a stored snapshot leaves out most healthy ones."""
 
     taken: float = 0
-    """in seconds since 1970; 0 if an earlier release has stored it"""
+    """in seconds since 1970; 0 if unknown"""
     states: Mapping[Subject, State] = field(default_factory=dict)
     ready: Mapping[Subject, int] | None = None
     """the Ready pods of every workload that has any, also of virtual machines; None if they were not stored"""

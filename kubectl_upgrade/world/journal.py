@@ -16,6 +16,7 @@ from zlib import crc32
 
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.journal_entry import events_of
+from kubectl_upgrade.older_formats.journal import convert_entry
 from kubectl_upgrade.world import Json
 
 _BATCH = 1000
@@ -121,7 +122,7 @@ def _texts(path: Path) -> Iterator[bytes]:
 def _parsed(texts: Iterable[bytes]) -> list[Json]:
     """Entries that are parsed together share the strings of their keys, which halves the memory of a large run."""
     batches = batched(texts, _BATCH, strict=False)
-    return [entry for batch in batches for entry in json.loads(b"[%b]" % b",".join(batch))]
+    return [convert_entry(entry) for batch in batches for entry in json.loads(b"[%b]" % b",".join(batch))]
 
 
 def _set_aside(path: Path, rest: bytes) -> Path:

@@ -60,7 +60,7 @@ def test_a_generated_plan_has_no_warning_and_says_what_it_keeps():
     assert data["summary"]["rollback"].startswith("possible to v1.36.3")
 
 
-def test_released_json_keys_stay():
+def test_documented_json_keys_stay():
     data = json.loads(show(PLAN.read_text(), "json"))
     assert {"cluster", "from", "to", "digest", "findings", "waivers", "leftBehind", "stages"} <= data.keys()
     assert {"title", "action"} <= data["stages"][0]["parts"][0]["steps"][0].keys()

@@ -129,10 +129,6 @@ def test_the_front_page_leads_to_every_page() -> None:
     assert [page.name for page in PAGES if page != index and page.resolve() not in linked] == []
 
 
-def test_the_roles_can_still_be_applied_from_the_path_that_earlier_commits_printed() -> None:
-    assert (DOCS / "rbac.yaml").read_text() == (DOCS / "samples/rbac.yaml").read_text()
-
-
 def test_the_table_of_exit_codes_has_the_code_of_every_error() -> None:
     listed = re.findall(r"^\| (\d+) \|", (DOCS / "reference/output.md").read_text(), re.MULTILINE)
     kinds = [one for one in vars(errors).values() if isinstance(one, type) and issubclass(one, errors.UpgradeError)]

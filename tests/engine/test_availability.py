@@ -233,7 +233,7 @@ def test_availability_figures_add_up() -> None:
     past = JournalState()
     for hour, reads in enumerate((part, worse, part)):
         at = f"2026-01-01T0{hour}:00:00Z"
-        past.take(Entry(at, journal_event.Availability("x", since=at, reads=reads, writes=part)))
+        past.take(Entry(at, journal_event.Availability("x", since=at, until=at, reads=reads, writes=part)))
     found = availability_of(past)
     assert (found["reads"].requests, found["reads"].failed, found["reads"].gap, found["reads"].twice) == (
         25,

@@ -267,13 +267,3 @@ async def test_undoing_a_finished_step_is_drift(pin: str) -> None:
     with pytest.raises(PlanError) as refused:
         await operator.apply(plan)
     assert CHANGES[pin].field in refused.value.message
-
-
-async def test_a_repository_whose_minor_the_plan_did_not_see_may_only_have_that_of_the_target() -> None:
-    model = sample(1, 0, "v1.34.4")
-    model.nodes["cp1"].repository = "none"
-    operator = Operator(model)
-    plan = await operator.plan("v1.35.4")
-    for line, drifts in (("v1.35", 0), ("v1.34", 1)):
-        model.nodes["cp1"].repository = line
-        assert len(drift_of(plan, await gather(simulated_world(model))).refused) == drifts

@@ -5,12 +5,10 @@ import json
 
 import pytest
 
-from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
-from kubectl_upgrade.report.workloads import gate_excuses
 from kubectl_upgrade.simulation import objects
 from tests.support import golden, harm, machine_deployments
 from tests.support.apps import App, fail
@@ -231,14 +229,3 @@ async def test_the_summary_and_every_report_have_the_comparison_and_the_excuses(
     assert kinds == {"unstable before", "evicted", "not readable", "test skipped"}
     for text in (markdown_of(report), html_of(report)):
         assert [name for name in (*names, "Worse than before") if name not in text] == []
-
-
-def test_the_excuses_in_the_journal_of_an_earlier_release_are_read():
-    entry = {
-        "at": "2026-01-01T00:00:00Z",
-        "event": "health",
-        "workloads": 1,
-        "not_healthy": ["Deployment a/b (redeployed during the run)"],
-    }
-    (excuse,) = gate_excuses(JournalState.of([entry | {"subject": ""}]).health)
-    assert (excuse.kind, excuse.subject) == ("redeployed", "Deployment a/b")

@@ -204,9 +204,9 @@ async def test_a_worker_that_the_control_plane_has_cut_off_is_named_once(operato
     assert "DaemonSet" not in message
 
 
-async def test_the_role_of_an_earlier_release_runs_with_what_it_may_read():
+async def test_a_narrow_role_runs_with_what_it_may_read():
     operator = small()
-    lacking = ("list apiservices", "list csinodes", "list replicasets", "list statefulsets", f"get {BASELINE_NAME}")
+    lacking = ("list apiservices", "list csinodes", "list replicasets", "list statefulsets", f"patch {BASELINE_NAME}")
     operator.model.denied.update(lacking)
     plan, error = await broken_by_the_first_control_plane(operator)
     assert "shop/kafka-operator" in error.message

@@ -65,7 +65,7 @@ async def test_a_kubelet_that_reports_costs_no_time_unless_its_clock_is_wrong(ho
     assert bool(lines_with(notes(operator), "waiting for a heartbeat")) == waits
 
 
-async def test_the_role_of_an_earlier_release_is_enough():
+async def test_a_role_that_may_not_list_leases_gets_a_warning():
     operator = small(workers=1)
     operator.model.denied.add("list leases")
     history = await operator.apply(await operator.plan(options=options()))

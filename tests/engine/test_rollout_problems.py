@@ -201,14 +201,13 @@ async def test_a_machine_pool_is_announced_and_awaited(others):
     assert set(kubelets(model).values()) == {TO}
 
 
-async def test_a_role_that_may_not_list_machine_pools_only_gets_a_warning():
+async def test_a_role_that_may_not_list_machine_pools_is_blocked():
     model = cluster(TOPOLOGY, capi(topology=True))
     model.machines.add_pool(capi("mp-0", topology=True))
     model.denied = {"list machinepools"}
     operator = Operator(model)
     plan = await operator.plan(TO)
-    golden.check(reported(plan, "warn"), "machinepools")
-    await operator.apply(plan)
+    golden.check(reported(plan, "blocker"), "machinepools")
 
 
 @pytest.mark.repeated

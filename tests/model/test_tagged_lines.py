@@ -1,4 +1,4 @@
-"""The shell prints what Python parses, and the lines of released versions keep their meaning."""
+"""The shell prints what Python parses."""
 
 import re
 import subprocess
@@ -45,20 +45,17 @@ def test_a_document_fits_into_one_answer_of_the_helper(size, tag, tmp_path):
     assert (list(meaning(line)), len(line) < 2**16) == ([tag], True)
 
 
-NOT_BOOTED = "Kernel 6.1.0-41-amd64 is installed but was not booted: check the boot loader's default entry"
 
 
 @pytest.mark.parametrize(
     ("line", "tag", "text"),
     [
-        (NOT_BOOTED, Tag.WARNING, NOT_BOOTED),
-        ("Tried before, on 2026-12-20 at 10:00 UTC", Tag.TRIED, "before, on 2026-12-20 at 10:00 UTC"),
         ("update curl 1 2", Tag.UPDATE, "curl 1 2"),
         ("held curl 1 2", Tag.HELD, "curl 1 2"),
         ("needs-reboot a new kernel", Tag.NEEDS_REBOOT, "a new kernel"),
     ],
 )
-def test_lines_of_released_versions_mean_the_same(line, tag, text):
+def test_a_line_has_one_meaning(line, tag, text):
     assert meaning(line) == {tag: text}
 
 

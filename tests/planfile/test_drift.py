@@ -445,20 +445,16 @@ RESTORED = replace(RESTORING, steps_done=frozenset({"v1.36.3/configuration/cp1/r
 
 
 @pytest.mark.parametrize(
-    ("progress", "has_hashes", "expected"),
+    ("progress", "expected"),
     [
-        pytest.param(Progress(), True, ["replacedObjects.coredns"], id="before"),
-        pytest.param(RESTORING, True, [], id="during"),
-        pytest.param(RESTORED, True, ["clusterConfiguration.imageRepository"], id="after"),
-        pytest.param(Progress(), False, ["clusterConfiguration.imageRepository"], id="before, with an older plan"),
-        pytest.param(RESTORED, False, [], id="after, with an older plan"),
+        pytest.param(Progress(), ["replacedObjects.coredns"], id="before"),
+        pytest.param(RESTORING, [], id="during"),
+        pytest.param(RESTORED, ["clusterConfiguration.imageRepository"], id="after"),
     ],
 )
-def test_a_rollback_expects_the_reviewed_objects_until_it_restores_them(planned, progress, has_hashes, expected):
+def test_a_rollback_expects_the_reviewed_objects_until_it_restores_them(planned, progress, expected):
     plan, facts = _example("rollback.yaml"), config(image_repository="registry.example.com")(planned[1])
     facts = replace(facts, replaced_objects=replace(plan.replaced_objects, coredns="sha256:e"))
-    if not has_hashes:
-        plan = replace(plan, replaced_objects=None)
     assert _configuration_drift(plan, facts, progress) == expected
 
 

@@ -32,8 +32,6 @@ class ScriptSource(Enum):
 
     UPLOADED = "uploaded"
     INSTALLED = "installed"
-    BROUGHT = "brought"
-    """the earlier name of `uploaded`"""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -41,7 +41,7 @@ class _Entry(msgspec.Struct, array_like=True):
     nodes: list[int]
     """positions in the list of nodes, delta-encoded so that they compress well"""
     moved_after: float | None = -1
-    """earlier releases did not record which pods they moved, so their runs answer for all"""
+    """if it is missing, the run answers for all pods"""
     unrelated: int = 0
     unrelated_pods: list[str] = []
     everywhere: bool = False
@@ -188,7 +188,7 @@ async def save(run: Run, baseline: Baseline) -> None:
     except ApiError as error:
         if unanswered(error):
             raise
-        why = "you lack the permission to get and patch it" if error.status == FORBIDDEN else error.message
+        why = "you lack the permission to create and patch it" if error.status == FORBIDDEN else error.message
         run.notify_once(
             f"cannot store the health baseline in the Lease {BASELINE_NAME}, so a client that takes over this run "
             f"would record a new one: {why}; see `kubectl upgrade-cp rbac`"
@@ -197,14 +197,12 @@ async def save(run: Run, baseline: Baseline) -> None:
 
 async def _write_lease(run: Run, text: str) -> None:
     held = await lock.require(run.world.cluster, run.fence)
-    # the garbage collector deletes it together with the lock, even if an earlier release ends the run
+    # the garbage collector deletes it together with the lock
     owner = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "name": LOCK_NAME, "uid": held.uid}
     # in one write, so that the time up to which the outages are known also applies to the baseline
     annotations = {_RUN: run.fence.run, _BASELINE: text, _OUTAGES: _outages(run)}
     wanted, outages = {"annotations": annotations, "ownerReferences": [owner]}, dict(run.history.downtime.outages)
     try:
-        # read first: the RBAC role of an earlier release can create this Lease, but cannot read it
-        await run.world.cluster.get(BASELINE_PATH)
         await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
     except NotFoundError:
         metadata = {"name": BASELINE_NAME, "namespace": "kube-system", **wanted}

@@ -129,7 +129,7 @@ async def remove_record(run: Run, name: str) -> None:
 
 
 async def remove_records(run: Run) -> None:
-    """Remove the records that are left at the end of a run, including those of runs that an earlier release ended."""
+    """Remove the records that are left at the end of a run, also those of other runs."""
     left = [node.name for node in await run.api(run.node_list.fresh) if RECORD_ANNOTATION in node.annotations]
     await run_limited(lambda name: remove_record(run, name), left)
 

@@ -26,7 +26,6 @@ class _Stored(msgspec.Struct):
     restarts: dict[int, int]
     failures: list[tuple[Subject, list[int]]]
     unread: dict[str, str]
-    # earlier releases did not store the following
     taken: float = 0
     ready: list[tuple[Subject, int]] | None = None
     stuck: tuple[Subject, ...] = ()

@@ -34,7 +34,6 @@ def backup_directories(plan: Plan, past: JournalState, run: str) -> Iterator[tup
 def kept_backups(plan: Plan, past: JournalState, run: str) -> Iterator[str]:
     """One line for each hop that left backups on nodes."""
     for directory, nodes in backup_directories(plan, past, run):
-        # `report -o json` has this text, which therefore stays as it was released
         yield (
             f"backups of etcd and /etc/kubernetes stay on {nodes}: {directory} on each; "
             "they hold every Secret of the cluster; `kubectl upgrade-cp backups` lists and deletes them"

@@ -1,8 +1,5 @@
 """Refuses a plan if kubeadm would overwrite settings that it does not list, and that no later step would protect."""
 
-from collections.abc import Iterator
-
-from kubectl_upgrade.checks.settings import settings_kept
 from kubectl_upgrade.facts.gather import ask_others_for_objects
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.configuration import KubeletSettings
@@ -11,6 +8,7 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_settings import changed_objects, is_in_api, is_somebodys
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.older_formats.findings import regenerated_fields
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.binaries import TryControlPlane
@@ -54,7 +52,7 @@ async def _outdated_fields(world: World, plan: Plan, facts: Facts) -> list[str]:
         return []
     kept = _undecided_nodes(plan)
     nodes = [node for node in facts.linux if node.name in kept and isinstance(facts.hosts.get(node.name), HostFacts)]
-    shown = set(_shown_fields(plan))
+    shown = set(regenerated_fields((entry.check, entry.result, entry.diff) for entry in plan.preflight))
     return [
         f"{difference.what} on {name}"
         for name, host in (await probe_nodes(world, nodes, ("kubelet-settings",))).items()
@@ -78,10 +76,3 @@ def _undecided_nodes(plan: Plan) -> dict[str, set[str]]:
         for name in written
         if not any(step.regenerated for step in keeps[name])
     }
-
-
-def _shown_fields(plan: Plan) -> Iterator[str]:
-    """Plans of earlier releases name the fields to regenerate only in their warnings."""
-    for entry in plan.preflight:
-        if (entry.check, entry.result) == (settings_kept.name, "warn"):
-            yield from (f"kubelet/{line[2:].partition(':')[0]}" for line in entry.diff)

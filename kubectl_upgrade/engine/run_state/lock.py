@@ -72,7 +72,6 @@ class Holder:
     """how the run is ending: `done` or `aborted`; else empty"""
     campaign: CampaignState | None = None
     last_apply: LastApply | None = None
-    """earlier releases recorded neither this nor `progress`"""
     progress: Progress | None = None
 
     def command_to_continue(self, own: ApplyCommand | None) -> ApplyCommand:

@@ -89,7 +89,7 @@ class Measurements:
                 self._first = at
             case journal_event.Availability():
                 apply.probing = event.interim
-                self._take_figures(event, at)
+                self._take_figures(event)
             case journal_event.ApplyEnds():
                 apply.closed = True
             case journal_event.RunEnding():
@@ -98,11 +98,11 @@ class Measurements:
         if not self._done and not isinstance(event, (journal_event.ApplyEnds, journal_event.Neighbours)):
             self._last = at
 
-    def _take_figures(self, event: journal_event.Availability, at: datetime) -> None:
+    def _take_figures(self, event: journal_event.Availability) -> None:
         self._latest[event.since] = event
         self._measured[event.since] = Measured(
             since=datetime.fromisoformat(event.since),
-            until=datetime.fromisoformat(event.until) if event.until else at,
+            until=datetime.fromisoformat(event.until),
             requests=event.reads["requests"] + event.writes["requests"],
             failed=event.reads["failed"] + event.writes["failed"],
             delayed=event.reads.get("delayed", 0) + event.writes.get("delayed", 0),

@@ -117,7 +117,7 @@ class PodTestRunner:
         tolerated = [
             taint
             for taint in blocking_taints(await self.scheduling.read_node())
-            if baseline.taints is None or taint_id(taint) in baseline.taints or taint["key"] in self.earlier_taints
+            if taint_id(taint) in baseline.taints or taint["key"] in self.earlier_taints
         ]
         manifest = self._manifest(action, test_facts, baseline.namespace, tolerated)
         try:

@@ -20,8 +20,6 @@ def pod_test(lines: Lines) -> PodTest:
         raise ParseError("invalid image name")
     if lines.all("pod") != ("ok",):
         return PodTest(image=image, baseline=None)
-    if not lines.all("namespace"):  # earlier releases used a static pod
-        return PodTest(image=image, baseline=PodBaseline(namespace="kube-system", taints=None))
     namespace = lines.one("namespace")
     if namespace not in TEST_POD_NAMESPACES:
         raise ParseError("invalid namespace")

@@ -99,22 +99,14 @@ async def _read(cluster: Cluster, api: MachineApi) -> MachineObjects:
     machines = await reading.all("machines", lambda raw: machine_object(api, raw, current))
     set_owners = {raw["metadata"]["uid"]: owner for raw in sets if (owner := controller(raw))}
     with_machines = {(machine.namespace, machine.cluster) for machine, _ in machines if machine.control_plane}
-    # kept apart from the other errors, because the roles of earlier releases may not list MachinePools
-    optional = _Reading(cluster, api)
-    with_pools = {
-        capi_cluster.uid for capi_cluster in clusters if any(kind == "MachinePool" for kind, _ in capi_cluster.workers)
-    }
-    pools = await optional.all("machinepools", lambda raw: pool_object(api, raw)) if with_pools else ()
+    has_pools = any(kind == "MachinePool" for capi_cluster in clusters for kind, _ in capi_cluster.workers)
+    pools = await reading.all("machinepools", lambda raw: pool_object(api, raw)) if has_pools else ()
     by_name = {(capi_cluster.namespace, capi_cluster.name): capi_cluster for capi_cluster in clusters}
     return MachineObjects(
         deployments=tuple(_with_pause(deployment_object(api, raw), by_name) for raw in deployments),
         pools=tuple(_with_pause(pool, by_name) for pool in pools if pool.topology),
         clusters=tuple(
-            replace(
-                capi_cluster,
-                has_control_plane_machines=key in with_machines,
-                pools_unread="".join(optional.unread) if capi_cluster.uid in with_pools else "",
-            )
+            replace(capi_cluster, has_control_plane_machines=key in with_machines)
             for key, capi_cluster in by_name.items()
         ),
         machines=tuple(_owned(machine, owner, set_owners) for machine, owner in machines),

@@ -142,7 +142,7 @@ require_etcd 10 endpoint status -w json
 seconds=$(database_seconds 600 "$(json_number dbSize "$output")")
 if is_staged; then
     start_with_staged_data
-    # An earlier version of this action may have staged the data without comparing it.
+    # An interrupted attempt has staged the data, so compare it again.
     require_same_data
 else
     require_stopped

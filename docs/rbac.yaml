@@ -1,1 +1,0 @@
-../kubectl_upgrade/cli/rbac.yaml
