@@ -36,7 +36,6 @@ from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.retired import require_no_retired_steps
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.etcd import BackupEtcd
@@ -93,7 +92,6 @@ class Preparation:
         This takes no lock and sets no label. It fences each node while it works there; an upgrade that starts meanwhile
         replaces the fence. LockedError if an upgrade is running.
         """
-        require_no_retired_steps(self.plan)
         await require_no_run(self.world)
         self.stop.finishes_step = True
         for hop in self.plan.hops[:1]:

@@ -191,11 +191,11 @@ def _requested_permission(review: Json) -> str:
 
 
 def _permission_for(call: str, path: str) -> str:
-    """The permission that a read or a new pod needs, such as `list csinodes` or `get upgrade-cp-baseline`."""
+    """The permission that a read, a patch or a new pod needs, such as `list csinodes` or `get upgrade-cp-baseline`."""
     last = path.rpartition("/")[2]
     if call in {"create", "rehearse"} and last == "pods":
         return "create pods"
-    return f"{call} {last}" if call in {"get", "list"} else ""
+    return f"{call} {last}" if call in {"get", "list", "patch"} else ""
 
 
 def _object(path: str) -> Location:

@@ -14,7 +14,7 @@ from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded
 
@@ -86,7 +86,7 @@ async def test_a_plan_for_containerd_needs_no_kubernetes():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+@pytest.mark.parametrize("release", releases_with("plans"), ids=lambda release: release.name)
 def test_released_plans_are_listed(release):
     """A release may plan a patch whose image tags the rules do not have. That list has to say that it is incomplete."""
     listed = ""

@@ -1,22 +1,22 @@
-"""Plans by released versions are valid, keep their digest, and can be applied."""
+"""Plans by released versions are valid, keep their digest, and can be applied unless they have retired steps."""
 
 import json
 from datetime import date
 
 import pytest
-from typer.testing import CliRunner
 
-from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
 from kubectl_upgrade.repair.schema import validate_any
 from kubectl_upgrade.report.plan_warnings import warnings_of
-from tests.compatibility.samples import RELEASES
+from tests.cli.operator_shell import run
+from tests.compatibility.samples import RELEASES, SAMPLES, releases_with, sample_name
 
 PLANS = {
     f"{release.name}/{file}": (release / file, expected)
-    for release in RELEASES
+    for release in releases_with("digests.json")
     for file, expected in json.loads((release / "digests.json").read_text()).items()
+    if (release / file).exists()
 }
 
 
@@ -29,26 +29,31 @@ def test_a_released_plan_is_valid_and_keeps_its_digest(file, expected):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "file",
-    [
-        pytest.param(file, id=name, marks=() if file.stem == "three-control-planes" else pytest.mark.slow)
-        for name, (file, _) in PLANS.items()
-    ],
+    sorted([*SAMPLES.glob("*/plans/*.yaml"), *SAMPLES.glob("56b25c7/*/plan.yaml")]),
+    ids=sample_name,
 )
-def test_a_released_plan_can_be_applied(file):
-    done = CliRunner().invoke(app, ["rehearse", str(file), "--pace", "0", "--progress", "plain"])
-    assert done.exit_code == 0, done.output
-    errors = [line for line in done.output.splitlines() if line.startswith("error: ")]
-    assert all("the plan pauses after" in line for line in errors), done.output
+def test_a_released_plan_is_shown_and_compared(file):
+    for words in (["show"], ["show", "--node", "cp1"], ["show", "-o", "json"], ["diff", file]):
+        assert run(*words, file)
 
 
-# the releases that did not have `validate --strict`
-BEFORE_STRICT = {"5705a85", "56b25c7", "947b15c", "45908930"}
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PLANS)
+def test_a_released_plan_is_applied_or_refused_for_its_retired_steps(name):
+    words = ("rehearse", SAMPLES / name, "--pace", "0", "--progress", "plain")
+    if name == "5705a85/plans/every-waiver.yaml":
+        assert "no longer runs: kubeadm-node on workers" in run(*words, code=3)
+    else:
+        errors = [line for line in run(*words).splitlines() if line.startswith("error: ")]
+        assert all("the plan pauses after" in line for line in errors)
+
+
 # warnings other than waivers that a plan already had at its release
 WARNED_AT_RELEASE = {"eb7128cc/plans/policy-upgrade.yaml": ["empty-soak/web"]}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [one.name for one in RELEASES if one.name not in BEFORE_STRICT])
+@pytest.mark.parametrize("release", ["d623d9db", "eb7128cc"])
 def test_an_unedited_released_plan_gets_no_new_warning(release):
     """`validate --strict` fails for any warning."""
     files = {name: file for name, (file, _) in PLANS.items() if name.startswith(f"{release}/")}

@@ -19,65 +19,42 @@ from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names
 from kubectl_upgrade.model.errors import LockedError
+from kubectl_upgrade.older_formats import marks
 from kubectl_upgrade.planfile.plan import digest
-from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.retired import retired_steps
 from kubectl_upgrade.simulation import loop
-from kubectl_upgrade.simulation.sample import from_plan
 from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state import DirectoryState
-from tests.compatibility.samples import RELEASES, releases_with
+from tests.compatibility.samples import RUNS, SAMPLES, cluster_after, plan_of, releases_with, sample_name
 from tests.support import golden
 from tests.support.health_gate import crash, repair, stop
 from tests.support.operator import Operator, assert_upgraded, leftovers
 
-
-@pytest.fixture(params=RELEASES, ids=lambda release: release.name)
-def release(request):
-    return request.param
-
-
-@pytest.fixture
-def plan(release):
-    file = release / "broken-off/plan.yaml"
-    return load_checked(file.read_bytes(), str(file))
+STOPPED = [release / "broken-off" for release in releases_with("broken-off")]
+each_stopped_run = pytest.mark.parametrize("sample", STOPPED, ids=sample_name)
+each_resumable_run = pytest.mark.parametrize(
+    "sample", [run for run in STOPPED if not retired_steps(plan_of(run))], ids=sample_name
+)
 
 
 @pytest.fixture
-def model(release, plan):
+def plan(sample):
+    return plan_of(sample)
+
+
+@pytest.fixture
+def model(sample, plan):
     """The simulated cluster after everything that the released client has sent to it."""
-    made = from_plan(plan)
+    made = loop.run(cluster_after(sample))
     assert made.ca_hash == plan.cluster.ca_hash
-    loop.run(_send(made, json.loads((release / "broken-off/sent.json").read_text())))
     return made
 
 
-async def _send(model, calls):
-    world = simulated_world(model, Folder(1, "released"))
-    for name, first, *words in calls:
-        if isinstance(first, str):
-            for body in words:
-                # the cluster sets both itself
-                for drawn in ("uid", "resourceVersion"):
-                    body["metadata"].pop(drawn, None)
-                for owner in body["metadata"].get("ownerReferences", ()):  # the lock, which has another uid now
-                    owner["uid"] = (await holder(world.cluster)).uid
-            await getattr(world.cluster, name)(first, *words)
-        else:
-            machine = Machine(**first)
-            fences = [Fence(**word) if isinstance(word, dict) else word for word in words]
-            await getattr(world.nodes, name)(machine, *fences)
-            while name == "start" and (await world.nodes.wait(machine, words[1], 30)).state == "running":
-                pass
-    # rollouts that it has begun go on
-    await asyncio.sleep(300)
-
-
 @pytest.fixture
-def folder(release, plan, tmp_path):
+def folder(sample, plan, tmp_path):
     """The released client's state folder, read by today's code."""
-    shutil.copytree(release / "broken-off/state", tmp_path / "state")
+    shutil.copytree(sample / "state", tmp_path / "state")
     journal = asyncio.run(DirectoryState(tmp_path / "state").resume(plan.cluster.uid))
     entries = [json.dumps(entry) for entry in asyncio.run(journal.entries())]
     assert not journal.damaged
@@ -90,6 +67,7 @@ def folder(release, plan, tmp_path):
 
 
 @pytest.mark.slow
+@each_resumable_run
 async def test_an_unfinished_run_can_be_finished(model, folder, plan):
     await Operator(model, folder).apply(plan)
     assert await leftovers(model) == []
@@ -99,6 +77,7 @@ async def test_an_unfinished_run_can_be_finished(model, folder, plan):
 
 
 @pytest.mark.slow
+@each_resumable_run
 async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(model, plan):
     operator = Operator(model, Folder(3, "heir"))
     with golden.raises(LockedError):
@@ -110,7 +89,7 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [one for one in RELEASES if one.name == "45908930"], ids=lambda one: one.name)
+@pytest.mark.parametrize("sample", [SAMPLES / "45908930/broken-off"], ids=sample_name)
 @pytest.mark.parametrize("has_journal", [True, False])
 async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder, plan, has_journal):
     """A new baseline would not have the workload that has failed since."""
@@ -126,18 +105,10 @@ async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder,
 CAMPAIGNS = releases_with("campaign-paused")
 
 
-async def _replayed(sample, only=""):
-    """The plan, and its cluster after the recorded calls that contain `only`."""
-    plan = load_checked((sample / "plan.yaml").read_bytes(), str(sample))
-    model = from_plan(plan)
-    await _send(model, [call for call in json.loads((sample / "sent.json").read_text()) if only in str(call)])
-    return model, plan
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
 async def test_a_paused_campaign_continues_with_its_approval(release):
-    model, plan = await _replayed(release / "campaign-paused")
+    model, plan = await cluster_after(release / "campaign-paused"), plan_of(release / "campaign-paused")
     world = simulated_world(model, Folder(3, "next-job"))
     approval = (await read_campaign_state(world, plan, "2027-01")).approval
     assert approval in (release / "campaign-paused/sent.json").read_text()
@@ -149,7 +120,8 @@ async def test_a_paused_campaign_continues_with_its_approval(release):
 
 @pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
 async def test_the_result_of_a_finished_campaign_is_read(release):
-    model, plan = await _replayed(release / "campaign-done", only=names.RESULTS_NAME)
+    sample = release / "campaign-done"
+    model, plan = await cluster_after(sample, only=names.RESULTS_NAME), plan_of(sample)
     assert (await read_result(simulated_world(model).cluster, "2027-01", digest(plan))).result == "done"
 
 
@@ -157,23 +129,25 @@ async def test_the_result_of_a_finished_campaign_is_read(release):
 def test_labels_and_annotations_keep_their_names(release):
     """Otherwise the marks of an earlier version would be neither recognised nor removed."""
     released = json.loads((release / "names.json").read_text())
-    renamed = {"AHEAD": "PREPARE_RUN_ID"}
-    assert {name: getattr(names, renamed.get(name, name)) for name in released} == released
+    known = vars(names) | vars(marks) | {"AHEAD": names.PREPARE_RUN_ID}
+    assert {name: known[name] for name in released} == released
 
 
 @pytest.mark.slow
+@each_stopped_run
 async def test_an_unfinished_run_can_be_aborted(model, folder):
     await abort(simulated_world(model, folder), ApplyOptions(who="ops@example", watch=lambda _: None, stop=Stop()))
     assert await leftovers(model) == []
 
 
 @pytest.mark.repeated
-@pytest.mark.parametrize(("sample", "state"), [("finished", "done"), ("broken-off", "unfinished")])
-def test_a_released_state_folder_is_read(release, sample, state, tmp_path, monkeypatch):
+@pytest.mark.parametrize("sample", [run for run in RUNS if (run / "report.json").exists()], ids=sample_name)
+def test_a_released_state_folder_is_read(sample, tmp_path, monkeypatch):
+    state = "done" if sample.name == "finished" else "unfinished"
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    shutil.copytree(release / sample / "state", tmp_path / "upgrade-cp")
+    shutil.copytree(sample / "state", tmp_path / "upgrade-cp")
     run = next(tmp_path.glob("upgrade-cp/*/*/run.json")).parent.name
-    report = json.loads((release / sample / "report.json").read_text())
+    report = json.loads((sample / "report.json").read_text())
 
     listed = CliRunner().invoke(app, ["runs"]).stdout.splitlines()
     assert [line.split()[0] for line in listed] == ["RUN", run[:8]]

@@ -12,7 +12,7 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import API_SERVICES, CSI_NODES, DEPLOYMENTS, EVENTS, LEASES, PODS, Location
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 from tests.support.drains import add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
 from tests.support.operator import (
@@ -217,7 +217,7 @@ async def test_a_narrow_role_runs_with_what_it_may_read():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+@pytest.mark.parametrize("release", releases_with("finished"), ids=lambda release: release.name)
 async def test_plans_of_released_versions_have_the_gate(release):
     file = release / "finished/plan.yaml"
     plan = load_checked(file.read_bytes(), str(file))

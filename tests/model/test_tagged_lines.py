@@ -45,8 +45,6 @@ def test_a_document_fits_into_one_answer_of_the_helper(size, tag, tmp_path):
     assert (list(meaning(line)), len(line) < 2**16) == ([tag], True)
 
 
-
-
 @pytest.mark.parametrize(
     ("line", "tag", "text"),
     [

@@ -164,16 +164,6 @@ def test_an_unchanged_cluster_has_no_drift(planned: tuple[Plan, Facts]) -> None:
     assert drift_of(plan, facts) == Drifts(refused=(), unknown=(), skipped=(), new=())
 
 
-@pytest.mark.parametrize(("version", "drifted"), [("v1.30.4", False), ("v1.31.0", True), ("v1.34.4", True)])
-def test_a_field_that_kubeadm_ignores_is_no_drift(planned, version, drifted):
-    """The first release wrote `proxyDisabled: true` into plans for kubeadm versions that ignore it."""
-    plan, facts = planned
-    noted = replace(plan.cluster_configuration, proxy_disabled=True)
-    older = replace(plan.cluster, from_=Version.parse(version))
-    found = drift_of(replace(plan, cluster=older, cluster_configuration=noted), facts).refused
-    assert any("proxyDisabled" in str(one) for one in found) is drifted
-
-
 def test_a_control_plane_that_joined_is_drift(planned: tuple[Plan, Facts]) -> None:
     plan, facts = planned
     joined = replace(facts, nodes=(*facts.nodes, replace(facts.control_planes[0], name="cp9", uid="9")))

@@ -19,7 +19,7 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.world.journal import read_entries
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import releases_with
 from tests.repair.model import Cluster
 from tests.repair.world import Site
 from tests.support import golden
@@ -152,7 +152,7 @@ async def test_apply_and_the_report_count_the_same_nodes():
     golden.check(outcome, "Upgraded 1 node ", "2 kubelets")
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
+@pytest.mark.parametrize("release", releases_with("broken-off"), ids=lambda release: release.name)
 def test_what_an_earlier_release_did_not_record_is_not_called_none(release):
     reports = (run_report_of("run", read_entries(file)) for file in release.glob("*/state/*/*/journal.jsonl"))
     upgrades = [report for report in reports if report and "Drained" in change_sections(report)]

@@ -127,7 +127,9 @@ def _warn_of_broken_network(preparation: Preparation) -> None:
 async def _perform(preparation: Preparation) -> None:
     """Refuse a plan that no longer matches the cluster, as `apply` does; then prepare the nodes."""
     from kubectl_upgrade.engine.preflight.examine import examine
+    from kubectl_upgrade.planfile.retired import require_no_retired_steps
 
+    require_no_retired_steps(preparation.plan)
     examined = await examine(preparation.world, preparation.plan)
     print_check_results(examined.check_results)
     for note in examined.notes:

@@ -1,9 +1,0 @@
-ssh:
-  user: ann@corp.example
-  become: doas
-  bundle: installed
-  config: /etc/upgrade-cp/ssh_config
-  jump: ops@bastion:2222,[fd00::1]:22
-  to: name
-  connections: 8
-requestTimeout: 1m30s
