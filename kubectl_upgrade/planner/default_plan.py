@@ -39,7 +39,7 @@ from kubectl_upgrade.steps.control_plane import (
     RestoreControlPlane,
 )
 from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, PullEtcd
+from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
@@ -71,7 +71,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
     if maintenance is not None:
         members = len(plan.control_planes) if plan.cluster_configuration.etcd == "stacked" else 0
         hops = tuple(with_maintenance(hops, maintenance, node_count(plan), members))
-    # earlier releases did not record excluded workers, and did not test control planes
+    # without pools, the workers may also be excluded or be Machines, but then the plan takes no baseline
     only_control_planes = not plan.pools and bool(plan.steps_of(TakePodBaseline))
     inputs = PassInputs(
         nodes=node_count(plan),
@@ -137,8 +137,7 @@ def _upgrade_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
                 **_inputs(plan, by_target[to], drains_all=last_drains_all and to == plan.cluster.to),
                 two_step=bool(by_target[to].steps_of(EmulateVersion)),
                 control_planes_done=leaves_control_planes(plan),
-                # earlier releases have planned the patch for a single member too, which is no less safe
-                etcd_tag=_etcd_tag(etcd, before, to, single=len(etcd) == 1 and not by_target[to].steps_of(PullEtcd)),
+                etcd_tag=_etcd_tag(etcd, before, to, single=len(etcd) == 1),
             )
 
         return hops_of(tuple(by_target), plan.cluster.from_, plan.control_planes, plan.pools, order, managed)
@@ -213,7 +212,7 @@ def _etcd_tag(members: list[Version | None], older: Version, newer: Version, *, 
 def leaves_control_planes(plan: Plan) -> bool:
     """Whether this is an upgrade of the remaining workers that does not run kubeadm on the control planes again.
 
-    The steps decide, because a plan does not pin whether kubeadm had finished, and earlier releases always ran it.
+    The steps decide, because a plan does not pin whether kubeadm had finished.
     """
     is_done = plan.purpose == "upgrade" and are_upgraded(plan.control_planes, plan.cluster.to)
     return is_done and bool(plan.hops) and not plan.steps_of(KubeadmUpgrade)

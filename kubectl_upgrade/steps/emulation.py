@@ -113,7 +113,7 @@ class RewriteManifests(Step):
         yield from kubeadm.speed_ups(shortens_grace=shortens_grace, nudges=self.nudge_kubelet)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        optional = optional_arguments(target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
+        optional = optional_arguments(grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet)
         return Action(self.NAME, (str(self.version), target.patches, *optional), LIMIT_SECONDS)
 
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.inventory import ClusterConfiguration
 from kubectl_upgrade.model.kept_settings import KEPT, KUBELET_FIELD, LOST
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range, Size
@@ -84,7 +84,7 @@ class KubeadmApply(KubeadmUpgrade):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (str(self.version), target.patches, ignored_errors_argument(self.ignore_preflight_errors))
         optional = optional_arguments(
-            target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
+            grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
         )
         preflight = () if self.repeat_preflight else ("preflight=done",)
         return Action("kubeadm-apply", (*args, *optional, *preflight), LIMIT_SECONDS)
@@ -112,7 +112,7 @@ class KubeadmNode(KubeadmUpgrade):
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
         args = (target.patches, ignored_errors_argument(self.ignore_preflight_errors))
         optional = optional_arguments(
-            target, grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
+            grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
         )
         return Action("kubeadm-node", (*args, *optional), LIMIT_SECONDS)
 
@@ -168,12 +168,8 @@ def ignored_errors_argument(errors: tuple[str, ...]) -> str:
     return ",".join(errors) or "none"
 
 
-def optional_arguments(
-    target: NodeTarget, *, grace_seconds: int, nudge: bool, emulated: str = "none"
-) -> tuple[str, ...]:
-    """The optional arguments of actions that replace static pods. Defaults are left out, and workers have none."""
-    if not isinstance(target, ControlPlane):
-        return ()
+def optional_arguments(*, grace_seconds: int, nudge: bool, emulated: str = "none") -> tuple[str, ...]:
+    """The optional arguments of actions that replace static pods. Defaults are left out."""
     wanted = {
         f"apiserver-grace={grace_seconds}": grace_seconds < KUBELETS_GRACE,
         "nudge-kubelet=yes": nudge,

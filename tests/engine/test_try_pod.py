@@ -274,7 +274,7 @@ async def test_no_pod_is_created_on_a_node_that_is_nearly_full(operator):
 
 
 @pytest.mark.slow
-async def test_the_role_of_a_released_version_gets_one_warning_for_the_baseline(operator):
+async def test_a_role_that_may_not_create_pods_gets_one_warning_for_the_baseline(operator):
     operator.model.denied.update({"create pods", f"get {TEST_POD_NAMESPACE}"})
     await operator.apply(await operator.plan())
     assert_upgraded(operator.model)
@@ -313,17 +313,6 @@ async def test_the_pod_of_a_killed_client_is_deleted(operator, action, then):
         await simulated_world(operator.model).clock.sleep(60)
         await operator.abort()
     assert await leftovers(operator.model) == []
-
-
-@pytest.mark.slow
-async def test_the_baseline_of_a_released_version_has_no_taints_so_all_are_tolerated(operator):
-    def forget():
-        operator.model.nodes["w1"].pod_placement = ()
-        taint(operator, "w1", "dedicated")
-
-    when_stage_begins(operator, "workers", forget)
-    await operator.apply(await operator.plan())
-    assert passed(operator) == WORKERS
 
 
 @pytest.mark.slow
