@@ -1,8 +1,8 @@
 """Loads YAML that was written for other tools: kubeconfigs, ConfigMaps and files on nodes.
 
 Such YAML may use the whole language, so each document is measured before it is built. A few lines of aliases can expand
-to more than fits in memory, and libyaml's composer recurses in C, where a stack overflow ends the process. Errors never
-quote the text, which may hold secrets. This tool's own formats are read by `documents/yaml.py`.
+to more than fits in memory, and deep nesting overflows the stack of whatever walks the result. Errors never quote the
+text, which may hold secrets. This tool's own formats are read by `documents/yaml.py`.
 """
 
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from kubectl_upgrade.documents.yaml import DocumentError, yaml_text
+from kubectl_upgrade.documents.yaml import DocumentError, paste_hint, yaml_text
 from kubectl_upgrade.model.parse_errors import ParseError
 
 # enough for a kubeconfig with 5,000 clusters; a value takes hundreds of bytes in memory
@@ -47,10 +47,7 @@ def all_documents(content: str | bytes, max_aliased: int = _MAX_ALIASED) -> Iter
     except DocumentError as error:
         raise ParseError(f"line {error.position[0]}: {error.message}; {error.fix}") from error
     except yaml.MarkedYAMLError as error:
-        # only the constructor's messages quote the text
-        reason = "unsupported tag or key" if isinstance(error, yaml.constructor.ConstructorError) else error.problem
-        mark = error.problem_mark
-        raise ParseError(f"line {mark.line + 1}, column {mark.column + 1}: {reason}" if mark else reason) from error
+        raise ParseError(_syntax_error(error, text)) from error
     except yaml.YAMLError as error:
         raise ParseError("it contains characters that YAML does not allow") from error
     except (ValueError, LookupError, AttributeError) as error:
@@ -69,6 +66,17 @@ def only_document(content: str | bytes, max_aliased: int = _MAX_ALIASED) -> Any:
     for _ in documents:
         raise ParseError("it contains more than one YAML document")
     return first
+
+
+def _syntax_error(error: yaml.MarkedYAMLError, text: str) -> str:
+    # only the constructor's messages quote the text
+    reason = "unsupported tag or key" if isinstance(error, yaml.constructor.ConstructorError) else str(error.problem)
+    mark = error.problem_mark
+    if mark is None:
+        return reason
+    line = "".join(text.split("\n")[mark.line : mark.line + 1])
+    hint = "indent with spaces, not tabs" if line.lstrip(" ").startswith("\t") else paste_hint(text)
+    return f"line {mark.line + 1}, column {mark.column + 1}: {reason}" + (f"; {hint}" if hint else "")
 
 
 @dataclass(slots=True)

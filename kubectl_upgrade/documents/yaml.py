@@ -25,6 +25,7 @@ MAX_VALUES = 100_000
 
 _VERSION = (1, 2)
 _SAVE = "save it as UTF-8"
+_INSTEAD_OF = {"\t": "indent with spaces", "\r": "save the file with LF or CRLF line endings"}
 # Tabs and single carriage returns do not look the same in all viewers. CRLF is allowed: git writes it on Windows.
 _UNSEEN = re.compile(rf"[{UNSEEN}](?<!\n)(?<!\r(?=\n))")
 # a line up to the `#` that starts its comment
@@ -87,12 +88,12 @@ def read_yaml(data: bytes, *, anchors: bool = False, own: bool = False) -> Docum
         mark = error.problem_mark or error.context_mark
         position = (mark.line + 1, mark.column + 1) if mark else (1, 1)
         reason = " ".join(part for part in (error.context, error.problem) if part)
-        raise DocumentError(position, f"invalid YAML: {reason}", _pasted(text)) from error
+        raise DocumentError(position, f"invalid YAML: {reason}", paste_hint(text)) from error
     except yaml.YAMLError as error:
         raise DocumentError((1, 1), "invalid YAML: the file contains characters that YAML does not allow") from error
 
 
-def _pasted(text: str) -> str:
+def paste_hint(text: str) -> str:
     """Suggest a fix for text that was copied from a web page or a chat. Empty for other text."""
     if text.lstrip().startswith("```"):
         return "remove the lines that begin with ```"
@@ -127,7 +128,7 @@ def _visible_text(data: bytes, *, own: bool) -> str:
         raise DocumentError(
             position,
             f"invisible character U+{ord(unseen[0]):04X} is not allowed",
-            "indent with spaces" if unseen[0] == "\t" else "remove it",
+            _INSTEAD_OF.get(unseen[0], "remove it"),
         )
     return text
 

@@ -5,6 +5,7 @@ from math import inf
 
 from kubectl_upgrade.facts.declared_times import deadline_of
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -43,7 +44,7 @@ async def _busy_runners(cluster: Cluster, namespace: str = "", name: str = "") -
     def busy(raw: Json) -> str | None:
         status = raw.get("status") or {}
         # older releases of Actions Runner Controller only have jobRequestId
-        return _name(raw) if status.get("jobId") or status.get("jobRequestId") else None
+        return namespaced_name(raw) if status.get("jobId") or status.get("jobRequestId") else None
 
     scope, fields = (f"namespaces/{namespace}/", f"metadata.name={name}") if name else ("", "")
     path = f"/apis/actions.github.com/v1alpha1/{scope}ephemeralrunners"
@@ -74,11 +75,11 @@ def _job(raw: Json) -> tuple[str, Job] | None:
         return None
     action = _action_on_eviction((spec.get("podFailurePolicy") or {}).get("rules") or ())
     if action != "Count":
-        return _name(raw), Job(retries=inf if action == "Ignore" else 0, deadline=deadline_of(raw))
+        return namespaced_name(raw), Job(retries=inf if action == "Ignore" else 0, deadline=deadline_of(raw))
     failed = status.get("failed", 0) + len((status.get("uncountedTerminatedPods") or {}).get("failed") or ())
     if spec.get("podReplacementPolicy") == "Failed":  # these count only once they have terminated
         failed += status.get("terminating", 0)
-    return _name(raw), Job(
+    return namespaced_name(raw), Job(
         retries=spec.get("backoffLimit", _BACKOFF_LIMIT) - failed,
         retries_per_index=spec.get("backoffLimitPerIndex", inf),
         active=max(status.get("active", 0), 1),
@@ -102,12 +103,8 @@ def _action_on_eviction(rules: Collection[Json]) -> str:
 def _stateful_set(raw: Json) -> tuple[str, StatefulSet]:
     spec = raw["spec"]
     partition = ((spec.get("updateStrategy") or {}).get("rollingUpdate") or {}).get("partition", 0)
-    return _name(raw), StatefulSet(
+    return namespaced_name(raw), StatefulSet(
         replicas=spec.get("replicas", 1),
         update_revision=(raw.get("status") or {}).get("updateRevision", ""),
         first_updated=(spec.get("ordinals") or {}).get("start", 0) + partition,
     )
-
-
-def _name(raw: Json) -> str:
-    return f"{raw['metadata']['namespace']}/{raw['metadata']['name']}"

@@ -5,8 +5,9 @@ from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.placement import claims_of, placement_of
-from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move, pod_name
+from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import KeptPodShape
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
@@ -54,7 +55,7 @@ async def ask_for_applications(cluster: Cluster, facts: Facts) -> Facts:
         return replace(facts, applications_on_control_planes=True)
 
     def application(pod: Json) -> str | None:
-        return pod_name(pod) if must_move(pod) and pod["metadata"]["namespace"] != "kube-system" else None
+        return namespaced_name(pod) if must_move(pod) and pod["metadata"]["namespace"] != "kube-system" else None
 
     pods = await _list_pods(cluster, facts.control_planes, application)
     return replace(facts, applications_on_control_planes=not isinstance(pods, Unknown) and bool(pods))
@@ -175,7 +176,9 @@ def _probes_and_volumes(pod: Json, plugins: Mapping[str, str]) -> Iterator[PodTr
     spec, containers = pod["spec"], _containers(pod)
     if any("readinessProbe" in container or "startupProbe" in container for container in containers):
         yield "probes"
-    ephemeral = (f"{pod_name(pod)}-{volume['name']}" for volume in spec.get("volumes") or () if volume.get("ephemeral"))
+    ephemeral = (
+        f"{namespaced_name(pod)}-{volume['name']}" for volume in spec.get("volumes") or () if volume.get("ephemeral")
+    )
     used = {plugins.get(claim, "csi") for claim in (*claims_of(pod), *ephemeral)}
     if "csi" in used:
         yield "csi-volume"

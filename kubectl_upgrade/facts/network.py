@@ -5,7 +5,8 @@ from collections.abc import Sequence
 
 from kubectl_upgrade.facts.add_ons import DAEMON_SETS, DNS_LABEL, is_network_plugin
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready, match_labels, pod_name
+from kubectl_upgrade.facts.pods import UNFINISHED, controller, match_labels
+from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.network import NetworkDaemon, PodNetwork
 from kubectl_upgrade.model.nodes import NodeObject
@@ -75,4 +76,6 @@ def _fault(pod: Json) -> str:
     status = pod.get("status", {})
     containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
     reasons = (container.get("state", {}).get("waiting", {}).get("reason") for container in containers)
-    return visible(f"{pod_name(pod)} is not Ready ({next(filter(None, reasons), status.get('phase', 'Pending'))})")
+    return visible(
+        f"{namespaced_name(pod)} is not Ready ({next(filter(None, reasons), status.get('phase', 'Pending'))})"
+    )

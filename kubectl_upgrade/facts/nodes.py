@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 
+from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import NodeHealthShape, NodeShape
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.nodes import NodeObject
@@ -108,7 +109,7 @@ def node_object(raw: Json) -> NodeObject:
         labels=labels,
         annotations=metadata.get("annotations") or {},
         control_plane=CONTROL_PLANE_LABEL in labels,
-        ready=any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions") or []),
+        ready=is_ready(raw),
         cordoned=bool(raw.get("spec", {}).get("unschedulable")),
         kubelet=Version.parse(info["kubeletVersion"]),
         boot_id=info.get("bootID", ""),

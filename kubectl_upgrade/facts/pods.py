@@ -12,6 +12,7 @@ from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.local_volumes import local_volumes_of
 from kubectl_upgrade.facts.placement import claims_of, placement_of
+from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
@@ -133,11 +134,6 @@ def qualified_kind(owner: Json) -> str:
     return str(owner["kind"]) if group in _BUILT_IN else f"{owner['kind']}.{group}"
 
 
-def pod_name(pod: Json) -> str:
-    """`namespace/name`."""
-    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
-
-
 def must_move(pod: Json) -> bool:
     """Whether a drain has to move it. Mirror pods, pods of DaemonSets, finished pods and our test pods stay."""
     if MIRROR in (pod["metadata"].get("annotations") or {}) or is_test_pod(pod):
@@ -152,12 +148,6 @@ def is_test_pod(pod: Json) -> bool:
     """Whether take-pod-baseline or try-pod has created it."""
     metadata = pod["metadata"]
     return TEST_POD_LABEL in (metadata.get("labels") or {}) and metadata["namespace"] in TEST_POD_NAMESPACES
-
-
-def is_ready(pod: Json) -> bool:
-    """Whether its condition Ready is true."""
-    conditions = pod.get("status", {}).get("conditions") or []
-    return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
 
 def controller(pod: Json) -> Json | None:

@@ -7,7 +7,8 @@ from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pods import UNFINISHED, controller, is_ready, qualified_kind
+from kubectl_upgrade.facts.pods import UNFINISHED, controller, qualified_kind
+from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.destinations import Destinations
 from kubectl_upgrade.model.unknown import Maybe, Unknown

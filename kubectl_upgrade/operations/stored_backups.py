@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
+from itertools import batched
 
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, run_limited
@@ -139,13 +140,12 @@ async def delete_backups(
         machine = stored.machines[node]
         opened = await open_node(world, machine, stored.ca_hash, stop)
         try:
-            for first in range(0, len(parts[node]), _AT_ONCE):
+            for some in batched(parts[node], _AT_ONCE, strict=False):
                 if stop.reason:
                     raise StoppedError(f"{node}: {stop.reason}", fix=f"run {stop.command} again to delete the others")
-                some = parts[node][first : first + _AT_ONCE]
                 # an interrupted call is only resumed by a call for the same backups
                 step_id = StepId("backups", "delete", node, ",".join(some))
-                action = Action("remove-backups", tuple(some), _LIMIT_SECONDS)
+                action = Action("remove-backups", some, _LIMIT_SECONDS)
                 await opened.act(step_id, action, partial(_progress, notify, node))
         finally:
             await release_node(world, machine, notify)

@@ -6,7 +6,8 @@ from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pods import moving_pod, pod_name, read_moving_pods
+from kubectl_upgrade.facts.pods import moving_pod, read_moving_pods
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.nodes import MovingPod
@@ -44,7 +45,7 @@ async def check_drain(context: StepContext, on_node: Sequence[Json]) -> list[Los
 async def begin_drain(context: StepContext, on_node: Sequence[Json]) -> bool:
     """Check these pods, and journal what they lose. Returns whether they lose anything."""
     losses = await check_drain(context, on_node)
-    uids = {pod_name(pod): pod["metadata"]["uid"] for pod in on_node}
+    uids = {namespaced_name(pod): pod["metadata"]["uid"] for pod in on_node}
     await _record_leaving(context, [moving_pod(pod, ()) for pod in on_node], losses, uids)
     return bool(losses)
 

@@ -5,8 +5,8 @@ from datetime import datetime
 from typing import Literal
 
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.pods import is_ready, pod_name
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.model.containerd import containerd_version
@@ -171,7 +171,7 @@ class WaitMachine(Step):
             if wrong:
                 return wrong
             pods = await context.cluster.list("/api/v1/pods", fields=f"spec.nodeName={name}")
-            stale = [pod_name(pod) for pod in pods if _is_from_previous_boot(pod, boot.since)]
+            stale = [namespaced_name(pod) for pod in pods if _is_from_previous_boot(pod, boot.since)]
             return f"the kubelet has not reported the status of {some_of(stale)} since the boot" if stale else None
 
         await context.until(f"{name} to recover", self.timeout_seconds, missing)

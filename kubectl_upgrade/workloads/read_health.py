@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Collection, Container, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import chain
+from itertools import batched, chain
 from math import inf
 from operator import itemgetter
 from typing import Any
@@ -405,8 +405,8 @@ async def _all(*requests: Awaitable[Any]) -> list[Any]:
 
 async def _in_batches(requests: Sequence[Callable[[], Awaitable[Any]]]) -> list[Any]:
     answers = []
-    for first in range(0, len(requests), _LISTS_AT_ONCE):
-        answers += await _all(*(send() for send in requests[first : first + _LISTS_AT_ONCE]))
+    for batch in batched(requests, _LISTS_AT_ONCE, strict=False):
+        answers += await _all(*(send() for send in batch))
     return answers
 
 

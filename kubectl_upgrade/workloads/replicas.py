@@ -8,7 +8,8 @@ from math import inf
 from sys import intern
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pods import MIRROR, controller, is_ready, qualified_kind
+from kubectl_upgrade.facts.pods import MIRROR, controller, qualified_kind
+from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.text import visible

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from kubectl_upgrade.facts.pods import PdbMatcher, controller, pdb_matcher
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.workloads import SingleReplica
 from kubectl_upgrade.world import Cluster, Json
 
@@ -35,7 +36,7 @@ async def read_single_replicas(cluster: Cluster) -> tuple[SingleReplica, ...]:
     def keep(deployment: Json) -> SingleReplica | None:
         if deployment["spec"].get("replicas", 1) != 1 or deployment["metadata"].get("deletionTimestamp"):
             return None
-        return SingleReplica(name=_name(deployment), obstacle=constraints.obstacle(deployment))
+        return SingleReplica(name=namespaced_name(deployment), obstacle=constraints.obstacle(deployment))
 
     return tuple(sorted(await cluster.list_mapped(collection("/apis/apps/v1", "deployments"), keep)))
 
@@ -57,7 +58,7 @@ class Constraints:
         return next(iter(reasons), "")
 
     def _in_owners(self, deployment: Json) -> Iterator[str]:
-        if _name(deployment) in self.autoscaled:
+        if namespaced_name(deployment) in self.autoscaled:
             yield "a HorizontalPodAutoscaler manages it"
         if owner := controller(deployment):
             yield f"a controller manages it ({owner['kind']})"
@@ -117,8 +118,4 @@ def _scaled_deployment(autoscaler: Json) -> str | None:
 
 
 def _access_modes(claim: Json) -> tuple[str, Sequence[str]]:
-    return _name(claim), claim["spec"].get("accessModes") or ()
-
-
-def _name(obj: Json) -> str:
-    return f"{obj['metadata']['namespace']}/{obj['metadata']['name']}"
+    return namespaced_name(claim), claim["spec"].get("accessModes") or ()

@@ -7,6 +7,7 @@ LimitRange can change its QoS class, after which the API server rejects every up
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import batched
 from math import inf
 
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -62,8 +63,8 @@ class StaticPodJudge:
     async def _ask_kubelets(self, nodes: Collection[str]) -> list[Replica]:
         asked = next((machine for machine in self.control_planes if machine.name in nodes), self.control_planes[0])
         names, now, pods = sorted(nodes), self.world.clock.now().timestamp(), []
-        for first in range(0, len(names), _NODES_PER_REQUEST):
-            fact = " ".join(("static-pods", *names[first : first + _NODES_PER_REQUEST]))
+        for some in batched(names, _NODES_PER_REQUEST, strict=False):
+            fact = " ".join(("static-pods", *some))
             host = (await probe_hosts(self.world.nodes, [asked], [fact]))[asked.name]
             if isinstance(host, HostFacts) and not isinstance(host.static_pods, Unknown):
                 pods += [replica(pod, now) for pod in host.static_pods]

@@ -14,7 +14,7 @@ from kubectl_upgrade.model.parse_errors import ParseError
 
 MERGES = "a0: &a0 {k: v}\n" + "".join(f"a{n + 1}: &a{n + 1} {{<<: [*a{n}, *a{n}]}}\n" for n in range(50))
 REFUSED = {
-    "nesting that would overflow the stack": ("[" * 200_000, "levels of nesting"),
+    "deep nesting": ("- " * 200, "levels of nesting"),
     "aliases that multiply": (MERGES, "more than"),
     "a long value that is repeated": (f"a: &a {'x' * 2000}\nb: [{'*a, ' * 600}]", "more than 1 MiB"),
     "a recursive alias": ("a: &a [*a]", "recursive"),
@@ -24,6 +24,9 @@ REFUSED = {
     "a wrong number": ("a: !!int hunter2", "type"),
     "a wrong date": ("a: !!timestamp hunter2", "type"),
     "a control character": ("a: hunter2\x01", "characters"),
+    "a tab": ("a:\n\tb: hunter2", "indent with spaces"),
+    "a no-break space": ("a:\N{NO-BREAK SPACE}hunter2\nb: 1", "no-break spaces"),
+    "a Markdown fence": ("```yaml\na: hunter2\n```", "remove the lines"),
     "an unclosed quote": ("a: 'hunter2", "line 1"),
 }
 

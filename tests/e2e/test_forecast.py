@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from bench.upgrade import workload
-from kubectl_upgrade.facts.pods import is_ready
+from kubectl_upgrade.facts.raw_objects import is_ready
 from tests.e2e.support.actions import CONFIG_MAPS
 from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.deployments import await_available, create_deployment

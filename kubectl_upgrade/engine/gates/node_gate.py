@@ -20,8 +20,8 @@ from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.gates.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.pods import pod_name
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
@@ -113,7 +113,7 @@ class _NodeComparison:
         """Find new taints, lost capacity and labels, and pods that the kubelet has killed and nothing has replaced."""
         run, record = self.run, self.record
         for pod, _ in record.killed_pods(state):
-            await note_killed_pod(run, record.subject, pod_name(pod))
+            await note_killed_pod(run, record.subject, namespaced_name(pod))
         unreplaced = [loss for pod, loss in record.killed_pods(state) if not await run.health.is_replaced(pod)]
         labels = await lost_labels(run.world.cluster, record, state)
         return [*record.scheduling_regressions(state), *labels, *unreplaced]

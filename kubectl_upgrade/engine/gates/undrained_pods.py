@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.pods import pod_name
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import TargetId
@@ -37,7 +37,7 @@ async def record_undrained_pods(run: Run, stage_target: StageTarget, state: Node
     for raw in state.pods:
         pod = None if has_finished(raw) else replica(raw, now)
         if pod and pod.ready and not pod.terminating and pod.workload.runs_pods:
-            pods[pod.uid] = pod_name(raw), pod.workload.kind, pod.workload.name, pod.restarts
+            pods[pod.uid] = namespaced_name(raw), pod.workload.kind, pod.workload.name, pod.restarts
     since = int(now + run.clocks_ahead.get("", 0))
     await run.history.record(journal_event.Undrained(str(stage_target), since=since, pods=pods))
 

@@ -3,6 +3,7 @@
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import Plan
@@ -26,7 +27,7 @@ async def require_client_outside(world: World, plan: Plan) -> None:
         if _is_emptied(plan, node):
             raise PreflightError(
                 f"apply runs inside the cluster that it would drain: the plan would evict its own pod "
-                f"{pod['metadata']['namespace']}/{pod['metadata']['name']} from node {node}; nothing was changed",
+                f"{namespaced_name(pod)} from node {node}; nothing was changed",
                 fix="run apply in another cluster, or on a machine outside this one",
                 resumable=False,
             )

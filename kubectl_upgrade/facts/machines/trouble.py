@@ -8,6 +8,7 @@ from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.machines.blocked_drains import blocked_drain
 from kubectl_upgrade.facts.machines.objects import rollout
 from kubectl_upgrade.facts.machines.progress import Group, node_name
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Cluster, Json
@@ -50,7 +51,9 @@ async def read_troubles(cluster: Cluster, group: Group) -> list[Trouble]:
     for raw in deleting[:_LINES_SHOWN]:
         text, by_pdb = await blocked_drain(cluster, group.api, raw)
         if text:
-            troubles.append(Trouble(f"Machine {_name(raw)}", "drain", text, _BRIEFLY_SECONDS if by_pdb else None))
+            troubles.append(
+                Trouble(f"Machine {namespaced_name(raw)}", "drain", text, _BRIEFLY_SECONDS if by_pdb else None)
+            )
     leaving = set(map(node_name, deleting))
     troubles += [await _not_ready(cluster, name) for name in not_ready[:_LINES_SHOWN] if name not in leaving]
     owners = [(group.kind, group.raw), *(("MachineSet", raw) for raw in group.sets)]
@@ -76,7 +79,9 @@ async def rollout_trouble(cluster: Cluster, group: Group) -> str:
 
 def _status(kind: str, raw: Json, text: str) -> Trouble:
     warn_after = _NODE_SECONDS if node_name(raw) else _BRIEFLY_SECONDS
-    return Trouble(f"{kind} {_name(raw)}", text.partition(":")[0], text, warn_after if _FAILURE.search(text) else None)
+    return Trouble(
+        f"{kind} {namespaced_name(raw)}", text.partition(":")[0], text, warn_after if _FAILURE.search(text) else None
+    )
 
 
 async def _not_ready(cluster: Cluster, name: str) -> Trouble:
@@ -102,7 +107,7 @@ async def _events(cluster: Cluster, group: Group, objects: Sequence[tuple[str, J
         if event := newest.get(raw["metadata"]["uid"]):
             topic = f"event {event.get('reason', '')}"
             troubles.append(
-                Trouble(f"{kind} {_name(raw)}", topic, _one_line(f"{topic}: {event.get('message', '')}"), 0)
+                Trouble(f"{kind} {namespaced_name(raw)}", topic, _one_line(f"{topic}: {event.get('message', '')}"), 0)
             )
     return troubles
 
@@ -130,10 +135,6 @@ def _no_reported_cause(api: str, deployment: Json) -> list[str]:
     if not rollout(deployment).observed:
         return [f"the new spec has not been observed yet: check the status of {name}"]
     return [f"no Machine reports what it is waiting for: check the status of {name} and of the infrastructure provider"]
-
-
-def _name(raw: Json) -> str:
-    return f"{raw['metadata']['namespace']}/{raw['metadata']['name']}"
 
 
 # Cluster API's conditions, in the order of a Machine's life, under their names in v1beta2 and in v1beta1

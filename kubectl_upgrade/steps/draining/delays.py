@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, moving_pod
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.nodes import MovingPod
 from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -14,7 +15,7 @@ def expected_delays(pods: Sequence[Json], matchers: Maybe[Sequence[PdbMatcher]],
     """Predict what will delay the drain of these pods: one line for each PodDisruptionBudget and each slow pod."""
     slow = [pod for pod in pods if pod["spec"].get("terminationGracePeriodSeconds", 0) > limit_seconds]
     lines = [
-        f"{pod['metadata']['namespace']}/{pod['metadata']['name']} may take "
+        f"{namespaced_name(pod)} may take "
         f"{pod['spec']['terminationGracePeriodSeconds']} s to terminate; the drain times out after {limit_seconds} s"
         for pod in slow
     ]

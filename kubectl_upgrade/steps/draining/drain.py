@@ -8,14 +8,8 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Literal
 
-from kubectl_upgrade.facts.pods import (
-    PdbMatcher,
-    by_namespace,
-    controller,
-    moving_pod,
-    must_move,
-    pod_name,
-)
+from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, controller, moving_pod, must_move
+from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
 from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
@@ -173,7 +167,9 @@ class DrainNode(Step):
     def _require_evictable(self, consent: Consent, pods: Sequence[Json]) -> None:
         """Raise EvictionRefusedError if the plan forbids evicting any of these pods."""
         # For a pod that could have finished, `_may_lose` has already decided whether it may be evicted.
-        unmanaged = [pod_name(pod) for pod in pods if controller(pod) is None and not self._may_finish_first(pod)]
+        unmanaged = [
+            namespaced_name(pod) for pod in pods if controller(pod) is None and not self._may_finish_first(pod)
+        ]
         if names := [name for name in unmanaged if not self._may_delete(consent, name)]:
             raise EvictionRefusedError(
                 f"no controller would recreate {some_of(names)}",
@@ -181,7 +177,7 @@ class DrainNode(Step):
                 f"with `--may-lose {names[0]}`",
             )
         if self.empty_dir == "stop":
-            names = [pod_name(pod) for pod in pods if _has_empty_dir(pod)]
+            names = [namespaced_name(pod) for pod in pods if _has_empty_dir(pod)]
             if names:
                 raise EvictionRefusedError(
                     f"{some_of(names)} would lose the data in emptyDir volumes",

@@ -3,7 +3,8 @@
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import controller, is_ready, moving_pod, pod_name, qualified_kind
+from kubectl_upgrade.facts.pods import controller, moving_pod, qualified_kind
+from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.workloads.last_replicas import Loss
@@ -97,7 +98,9 @@ class EvictedLast:
         self.waiting, self._is_released = {}, True
 
     def describe(self) -> str:
-        return f"{some_of([pod_name(pod) for pod in self.waiting.values()])}: cannot move, and will be evicted last"
+        return (
+            f"{some_of([namespaced_name(pod) for pod in self.waiting.values()])}: cannot move, and will be evicted last"
+        )
 
     def advice(self) -> str:
         """For an operator whose PodDisruptionBudget cannot be told from a user's."""

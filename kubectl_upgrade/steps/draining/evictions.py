@@ -14,7 +14,8 @@ from datetime import datetime
 from functools import partial
 
 from kubectl_upgrade.facts.declared_times import stop_seconds
-from kubectl_upgrade.facts.pods import must_move, pod_name
+from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
@@ -104,7 +105,7 @@ class Evictions:
         remaining = [pod for pod in pods if _uid(pod) in self._to_evict]
         if not remaining:
             for pod in pods:
-                self._report(f"{pod_name(pod)} was placed here despite the cordon, and is not evicted")
+                self._report(f"{namespaced_name(pod)} was placed here despite the cordon, and is not evicted")
         self._awaited_pods = [pod for pod in remaining if _uid(pod) not in self._evicted_last.waiting]
         return remaining
 
@@ -201,7 +202,7 @@ class Evictions:
             uid = _uid(pod)
             if uid in self._holds:
                 self._wait_reasons[uid] = self._holds[uid].reason
-                self._report(f"waiting for {pod_name(pod)}: {self._wait_reasons[uid]}", once=uid)
+                self._report(f"waiting for {namespaced_name(pod)}: {self._wait_reasons[uid]}", once=uid)
             elif uid in self._evicted_last.waiting:
                 self._wait_reasons.pop(uid, None)
             elif self.context.clock.monotonic() >= self._retry_at.get(uid, 0.0):
@@ -247,13 +248,13 @@ class Evictions:
             self._pauses[uid] = min(pause, _LONGEST_PAUSE)
             self._retry_at[uid] = self.context.clock.monotonic() + max(self._pauses[uid], error.retry_after)
             self._wait_reasons[uid] = await self._refusals.why(pod, error)
-            self._report(f"waiting for {pod_name(pod)}: {self._wait_reasons[uid]}", once=self._wait_reasons[uid])
+            self._report(f"waiting for {namespaced_name(pod)}: {self._wait_reasons[uid]}", once=self._wait_reasons[uid])
         else:
             await self.context.replicas.health.note_eviction(pod)
             self._wait_reasons.pop(uid, None)
             grace = pod["spec"].get("terminationGracePeriodSeconds", _DEFAULT_GRACE)
             if grace > _LONG_GRACE:
-                self._report(f"{pod_name(pod)} may take {grace} s to terminate (its grace period)")
+                self._report(f"{namespaced_name(pod)} may take {grace} s to terminate (its grace period)")
 
     async def _would_be_evicted(self, pod: Json) -> bool:
         try:
@@ -274,26 +275,26 @@ class Evictions:
         """Describe the pods that are held or refused, with one line for each reason."""
         by_reason: dict[str, list[str]] = {}
         for pod in pods:
-            by_reason.setdefault(self._wait_reasons[_uid(pod)], []).append(pod_name(pod))
+            by_reason.setdefault(self._wait_reasons[_uid(pod)], []).append(namespaced_name(pod))
         return [f"{some_of(names)}: {reason}" for reason, names in by_reason.items()]
 
     async def _describe_terminating(self, pods: Sequence[Json]) -> list[str]:
         """Describe each terminating pod, stuck ones first. Those wait for a finalizer or for a kubelet that is down."""
         overdue = {_uid(pod): self._seconds_overdue(pod) for pod in pods}
         stuck = {uid: seconds for uid, seconds in overdue.items() if seconds > _STUCK_SECONDS}
-        is_kubelet_down = bool(stuck) and not _is_ready(await read_node(self.context))
+        is_kubelet_down = bool(stuck) and not is_ready(await read_node(self.context))
         lines = []
         for pod in sorted(pods, key=lambda pod: -stuck.get(_uid(pod), 0)):
             if _uid(pod) not in stuck:
-                lines.append(f"{pod_name(pod)} is terminating")
+                lines.append(f"{namespaced_name(pod)} is terminating")
                 continue
             finalizers = pod["metadata"].get("finalizers") or []
             causes = [f"finalizers {', '.join(finalizers)}"] if finalizers else []
             if is_kubelet_down:
                 causes.append(f"the kubelet of {self.context.node.name} does not answer")
             why = f": {'; '.join(causes)}" if causes else ""
-            self._report(f"{pod_name(pod)} is stuck terminating{why}")
-            lines.append(f"{pod_name(pod)} should have terminated {stuck[_uid(pod)]:.0f} s ago{why}")
+            self._report(f"{namespaced_name(pod)} is stuck terminating{why}")
+            lines.append(f"{namespaced_name(pod)} should have terminated {stuck[_uid(pod)]:.0f} s ago{why}")
         return lines
 
     def _seconds_overdue(self, pod: Json) -> float:
@@ -320,8 +321,3 @@ def _eviction(pod: Json) -> tuple[str, Json]:
         # without gracePeriodSeconds the pod's own applies
         "deleteOptions": {"preconditions": {"uid": metadata["uid"]}},
     }
-
-
-def _is_ready(node: Json) -> bool:
-    conditions = node.get("status", {}).get("conditions") or []
-    return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import PdbMatcher, is_ready, moving_pod, pod_name, read_pdbs
+from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod, read_pdbs
+from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.nodes import Pdb
@@ -66,7 +67,7 @@ class Refusals:
         if len(holding) > 1:
             names = " and ".join(matcher.budget.name for matcher in holding)
             raise StepError(
-                f"PDBs {names} both select {pod_name(pod)}: the Eviction API never evicts such a pod",
+                f"PDBs {names} both select {namespaced_name(pod)}: the Eviction API never evicts such a pod",
                 fix=f"make sure that only one PDB selects each pod: kubectl -n {namespace} get pdb",
             )
         if not holding:
@@ -83,7 +84,9 @@ class Refusals:
 
         def describe(pod: Json) -> tuple[str, AwaitedPod] | None:
             mine = matcher.selects(pod["metadata"].get("labels") or {})
-            return (f"{pod_name(pod)} ({_state(pod)})", AwaitedPod.of(pod)) if mine and not is_ready(pod) else None
+            return (
+                (f"{namespaced_name(pod)} ({_state(pod)})", AwaitedPod.of(pod)) if mine and not is_ready(pod) else None
+            )
 
         path = f"/api/v1/namespaces/{namespace}/pods"
         listed = self.context.cluster.list_mapped(path, describe, labels=matcher.labels)
