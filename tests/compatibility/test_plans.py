@@ -18,6 +18,10 @@ PLANS = {
     for file, expected in json.loads((release / "digests.json").read_text()).items()
     if (release / file).exists()
 }
+REFUSED = {
+    "5705a85/plans/every-waiver.yaml": "kubeadm-node on workers",
+    "e9e9f789/plans/canary-and-window.yaml": "try-pod without",
+}
 
 
 @pytest.mark.slow
@@ -33,7 +37,7 @@ def test_a_released_plan_is_valid_and_keeps_its_digest(file, expected):
     ids=sample_name,
 )
 def test_a_released_plan_is_shown_and_compared(file):
-    for words in (["show"], ["show", "--node", "cp1"], ["show", "-o", "json"], ["diff", file]):
+    for words in (["show"], ["show", "--node", "cp1"], ["show", "--text"], ["show", "-o", "json"], ["diff", file]):
         assert run(*words, file)
 
 
@@ -41,8 +45,8 @@ def test_a_released_plan_is_shown_and_compared(file):
 @pytest.mark.parametrize("name", PLANS)
 def test_a_released_plan_is_applied_or_refused_for_its_retired_steps(name):
     words = ("rehearse", SAMPLES / name, "--pace", "0", "--progress", "plain")
-    if name == "5705a85/plans/every-waiver.yaml":
-        assert "no longer runs: kubeadm-node on workers" in run(*words, code=3)
+    if name in REFUSED:
+        assert REFUSED[name] in run(*words, code=3)
     else:
         errors = [line for line in run(*words).splitlines() if line.startswith("error: ")]
         assert all("the plan pauses after" in line for line in errors)

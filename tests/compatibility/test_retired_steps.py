@@ -20,7 +20,7 @@ from tests.support.simulated_program import connected_to
 
 # it was killed when two of three members had the new etcd
 PINNED = SAMPLES / "56b25c7/etcd-pinned"
-UPGRADES = [SAMPLES / "5705a85/broken-off", PINNED]
+STOPPED = [PINNED, *(SAMPLES / release / "broken-off" for release in ("5705a85", "56b25c7", "45908930"))]
 
 
 @contextmanager
@@ -35,8 +35,8 @@ def stopped(sample, directory, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sample", UPGRADES, ids=sample_name)
-def test_the_advice_of_the_refusal_finishes_the_upgrade(sample, tmp_path, monkeypatch):
+@pytest.mark.parametrize("sample", STOPPED, ids=sample_name)
+def test_the_advice_of_the_refusal_finishes_the_work(sample, tmp_path, monkeypatch):
     with stopped(sample, tmp_path, monkeypatch) as model:
         actions = len(model.trace)
         assert "in process" in run("status")
@@ -45,10 +45,10 @@ def test_the_advice_of_the_refusal_finishes_the_upgrade(sample, tmp_path, monkey
         assert len(model.trace) == actions
         aborted = run(*copied(refusal, "abort"))
         assert asyncio.run(leftovers(model)) == []
-        run(*copied(refusal, "plan"))
+        run(*copied(refusal, "(?:plan|rollback)"))
         run("apply", "new.yaml", "--yes")
         assert_upgraded(model, str(plan_of(sample).cluster.to))
-        golden.check(refusal + aborted, "kubeadm-node on workers")
+        golden.check(refusal + aborted, "no longer runs")
 
 
 def test_a_review_says_that_apply_refuses_the_plan():

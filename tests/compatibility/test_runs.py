@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.campaigns.campaign import read_campaign_state
 from kubectl_upgrade.engine.campaigns.campaign_results import read_result
 from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.gates.baseline_store import read_lease
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
@@ -89,7 +90,7 @@ async def test_an_unfinished_run_can_be_taken_over_without_its_state_folder(mode
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sample", [SAMPLES / "45908930/broken-off"], ids=sample_name)
+@pytest.mark.parametrize("sample", [SAMPLES / "eb7128cc/broken-off"], ids=sample_name)
 @pytest.mark.parametrize("has_journal", [True, False])
 async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder, plan, has_journal):
     """A new baseline would not have the workload that has failed since."""
@@ -102,25 +103,33 @@ async def test_an_unfinished_run_resumes_with_its_stored_baseline(model, folder,
     assert await leftovers(model) == []
 
 
-CAMPAIGNS = releases_with("campaign-paused")
+@pytest.mark.slow
+async def test_the_leases_of_a_campaign_that_cannot_continue_are_read_and_removed():
+    sample = SAMPLES / "45908930/campaign-paused"
+    operator, plan = Operator(await cluster_after(sample), Folder(3, "heir")), plan_of(sample)
+    run = await operator.run_id()
+    baseline, _ = await read_lease(operator.world().cluster, run)
+    assert "monitoring/log-agent" in {workload.name for workload in baseline.entries}
+    assert (await read_campaign_state(operator.world(), plan, "2027-01")).approval in (sample / "sent.json").read_text()
+    await operator.abort(run=run, plan=plan)
+    assert set(await leftovers(operator.model)) <= {names.RESULTS_NAME}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
-async def test_a_paused_campaign_continues_with_its_approval(release):
-    model, plan = await cluster_after(release / "campaign-paused"), plan_of(release / "campaign-paused")
+async def test_a_paused_campaign_continues_with_its_approval():
+    sample = SAMPLES / "cb53f1e9/campaign-paused"
+    model, plan = await cluster_after(sample), plan_of(sample)
     world = simulated_world(model, Folder(3, "next-job"))
     approval = (await read_campaign_state(world, plan, "2027-01")).approval
-    assert approval in (release / "campaign-paused/sent.json").read_text()
+    assert approval in (sample / "sent.json").read_text()
     campaign = Campaign.of("2027-01", [approval])
     options = ApplyOptions(who="job@example", watch=lambda _: None, stop=Stop(), campaign=campaign)
     await execute(world, await preflight(world, plan, "", campaign), options)
     assert_upgraded(model, str(plan.cluster.to))
 
 
-@pytest.mark.parametrize("release", CAMPAIGNS, ids=lambda release: release.name)
-async def test_the_result_of_a_finished_campaign_is_read(release):
-    sample = release / "campaign-done"
+async def test_the_result_of_a_finished_campaign_is_read():
+    sample = SAMPLES / "45908930/campaign-done"
     model, plan = await cluster_after(sample, only=names.RESULTS_NAME), plan_of(sample)
     assert (await read_result(simulated_world(model).cluster, "2027-01", digest(plan))).result == "done"
 
