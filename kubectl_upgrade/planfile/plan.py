@@ -538,7 +538,6 @@ def digest(plan: object) -> str:
     A converted plan keeps the digest that it has in its own format.
     """
     original = plan.converted_from if isinstance(plan, Plan) else None
-    canonical = json.dumps(
-        original.fields if original else encode(plan), sort_keys=True, separators=(",", ":"), ensure_ascii=True
-    )
+    fields = original.fields if original else encode(plan)
+    canonical = json.dumps(fields, sort_keys=True, separators=(",", ":"), ensure_ascii=True)
     return f"sha256:{hashlib.sha256(canonical.encode()).hexdigest()}"

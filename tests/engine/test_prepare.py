@@ -122,7 +122,7 @@ async def test_a_limited_number_of_workers_prepares_at_a_time(
     operator.on_event = on_event
     plan = await operator.plan()
     assert stage_named(plan.hops[0], "prepare").workers_at_once == 4
-    hop = with_edited_stage(plan.hops[0], "prepare", at_once=at_once)
+    hop = with_edited_stage(plan.hops[0], "prepare", workers_at_once=at_once)
     with pytest.raises(StoppedError):
         await operator.apply(replace(plan, hops=(hop,)))
     assert max(map(len, seen)) == most

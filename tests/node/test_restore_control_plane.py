@@ -52,9 +52,7 @@ def test_a_full_disk_leaves_every_manifest_as_it_was(restorable: Machine) -> Non
     restorable.must(
         f"cp -a {MANIFESTS} /aside && mount -t tmpfs -o size=48k tmpfs {MANIFESTS} && cp -a /aside/* {MANIFESTS}"
     )
-    done = restorable.act(
-        "restore-manifests", BACKUP, "v1.36.3", "etcd=3.6.11-0", "apiserver-grace=5", "nudge-kubelet=yes"
-    )
+    done = restorable.act("restore-manifests", BACKUP, "v1.36.3", "etcd=3.6.11-0")
     assert done.code == 1
     assert lines_with(done.text, "cannot write", "nothing was changed"), done.text
     assert_unchanged(restorable)
