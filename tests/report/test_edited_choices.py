@@ -12,7 +12,7 @@ from kubectl_upgrade.documents.codec import fields_of, members
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.plan import After, Plan, PlannedStep, Stage
-from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.trailer import COPIED, trailer_lines
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.plan_warnings import warnings_of
@@ -148,3 +148,44 @@ def test_the_manual_lists_every_harmless_edit():
         (PLANS.parent / "docs/reference/plan-file.md").read_text().partition("## Harmless edits")[2].partition("\n#")[0]
     )
     assert {field for field in HARMLESS if f"`{field}" not in section} == set()
+
+
+def with_drains(fields):
+    """The example, as if `plan` had written its drains with these fields."""
+    return RiskyEdit([(r"\{do: drain-node.*", f"{{do: drain-node, with: {{{fields}}}}}")], []).text()
+
+
+@pytest.mark.parametrize(
+    ("fields", "consent", "expected"),
+    [
+        ("onTimeout: skip-node", {}, False),
+        ("unfinishedWork: wait-then-evict", {}, True),
+        ("failedSurge: evict", {}, True),
+        ("unmanagedPods: delete", {}, True),
+        ("onTimeout: stop", {"may_lose": ("batch",)}, True),
+    ],
+)
+def test_a_shorter_drain_is_a_warning_if_it_ends_with_evictions(fields, consent, expected):
+    plan = load_unchecked(with_drains(f"timeoutSeconds: 7000, {fields}").encode(), "p")
+    generated = replace(plan, **consent)
+    file = write(generated).replace("timeoutSeconds: 7000", "timeoutSeconds: 600").encode()
+    found = warnings_of(load_unchecked(file, "p"), file, date(2027, 1, 1))
+    assert ("edited/timeoutSeconds" in {one.name for one in found}) is expected
+
+
+@pytest.mark.parametrize(
+    ("was", "now", "expected"),
+    [
+        ("check: unmanaged-pods, covers: [a/b]", "check: unmanaged-pods, covers: [a/b, a/c]", True),
+        ("check: unmanaged-pods, covers: [a/b]", "check: unmanaged-pods, covers: all", True),
+        ("check: drain, pools: [workers]", "check: drain, pools: [workers], controlPlanes: true", True),
+        ("check: etcd-quota", "check: etcd-quota", False),
+    ],
+)
+def test_allowing_a_waiver_accepts_another_reason_and_date_but_no_wider_scope(was, now, expected):
+    def plan_with(fields):
+        return load_unchecked(f"waivers: [{{{fields}}}]\n{write(PLAN)}".encode(), "p")
+
+    file = write(plan_with(f'{was}, reason: one, until: "2027-02-01"')).encode()
+    found = warnings_of(plan_with(f'{now}, reason: another, until: "2027-03-01"'), file, date(2027, 1, 1))
+    assert ("edited/waivers" in {one.name for one in found}) is expected

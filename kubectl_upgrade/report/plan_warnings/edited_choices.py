@@ -16,6 +16,7 @@ from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.harmless import is_harmless
 from kubectl_upgrade.report.plan_warnings.omissions import abandoned_nodes, contents_of, is_reported_missing
 from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS, risks
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import Hook
 
 # in the path of a change: `steps[drain-node].onTimeout`, `after.pause`, `order of steps`
@@ -37,6 +38,7 @@ class _EditedField(NamedTuple):
     key: str = ""
     """the place within the field's value, such as `from` in a window"""
     stage: str = ""
+    step: Step | None = None
 
 
 def edited_choices(plan: Plan, original: Plan, reported: Collection[str]) -> Iterator[PlanWarning]:
@@ -47,7 +49,7 @@ def edited_choices(plan: Plan, original: Plan, reported: Collection[str]) -> Ite
     edited = {part: generated[name] for part, name in former_names.items() if generated[name] != stages[part]}
     fields = [*_edited_options(plan, original), *_edited_waivers(plan, original)]
     fields += (field for part in edited for field in _edited_fields(plan, edited, part, stages[part], reported))
-    yield from _by_field(field for field in fields if not is_harmless(plan, field.field, field.was, field.now))
+    yield from _by_field(edit for edit in fields if not is_harmless(plan, edit.field, edit.was, edit.now, edit.step))
     yield from _removed_stages(plan, original, set(former_names.values()), reported)
     has_warning = "no-backup" in reported or any(name.startswith("moved/") for name in reported)
     if not has_warning and (moved := _moved(generated, stages, former_names)):
@@ -120,17 +122,17 @@ def _edited_fields(
 ) -> Iterator[_EditedField]:
     """The edits of one stage that no other warning describes. `edited`: the originals of all edited stages."""
     was, now = (replace(one, after=one.after or After()) for one in (edited[part], stage))
-    hooks = tuple(f"steps[{planned.name}]" for planned in stage.steps if isinstance(planned.step, Hook))
+    steps = {f"steps[{planned.name}]": planned.step for planned in stage.steps}
     for change in changes_in_stage(was, now, version=part.partition("/")[0]):
         field, _, key = _BEFORE_FIELD.sub("", change.path).partition(".")
         field = "steps" if field == "do" else field.partition("[")[0]
-        risk = _RISKS.get(field, "")
-        if field == "timeoutSeconds" and (change.path.startswith(hooks) or (change.now or 0) >= SHORT_SECONDS):
+        step, risk = steps.get(change.path.partition(".")[0]), _RISKS.get(field, "")
+        if field == "timeoutSeconds" and (isinstance(step, Hook) or (change.now or 0) >= SHORT_SECONDS):
             risk = ""
         if risk in reported and risk in _added_risks(plan, edited, part):
             continue
         if key or not _is_reported(field, change, stage, reported):
-            yield _EditedField(field, change.was, change.now, key, stage.stage)
+            yield _EditedField(field, change.was, change.now, key, stage.stage, step)
 
 
 def _is_reported(field: str, change: Change, stage: Stage, reported: Collection[str]) -> bool:
