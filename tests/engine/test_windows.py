@@ -147,3 +147,10 @@ async def test_the_second_step_of_an_upgrade_waits_for_a_window_too() -> None:
     set_clock(operator.model, NEXT_NOON)
     with pytest.raises(WindowClosedError, match=r"v1\.35\.4/end-emulation"):
         await operator.apply(plan)
+
+
+async def test_a_cluster_without_workers_prepares_and_cleans_up_outside_the_window() -> None:
+    plan = await Operator(sample(control_planes=1, workers=0)).plan(options=OPTIONS)
+    stages = plan.hops[0].stages
+    assert not any(stage.workers_in_parallel for stage in stages)
+    assert [stage.stage for stage in stages if stage.window is None] == ["prepare", "clean-up"]
