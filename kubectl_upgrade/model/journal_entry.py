@@ -1,4 +1,4 @@
-"""Converts journal events to and from the stored JSON. No other module looks inside a raw entry.
+"""Converts journal events to and from the stored JSON. Higher layers never look inside a raw entry.
 
 Another version may have written the journal. Its unknown fields are skipped, and its unknown events match no class.
 """

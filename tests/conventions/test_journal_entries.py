@@ -1,4 +1,4 @@
-"""Only model/journal_entry.py looks inside a raw journal entry. All other code uses the typed events."""
+"""Only the decoder and the conversion of older formats look inside a raw journal entry. Other code uses events."""
 
 import re
 from pathlib import Path
@@ -19,7 +19,9 @@ def _modules_with(pattern):
 
 
 def test_one_module_reads_raw_entries():
-    assert _modules_with(_READS) == ["model/journal_entry.py"], "Use decode_entries, events_of or last_event."
+    assert _modules_with(_READS) == ["model/journal_entry.py", "older_formats/journal.py"], (
+        "Use decode_entries, events_of or last_event."
+    )
 
 
 def test_one_module_appends_entries():

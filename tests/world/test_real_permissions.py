@@ -15,7 +15,6 @@ import yaml
 from kubectl_upgrade.engine.preflight.permissions import REVIEWS, access_review, require_permissions
 from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.facts.machines.progress import Group
-from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.machines.trouble import rollout_trouble
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.names import BASELINE_NAME
@@ -63,7 +62,7 @@ COMMON = {"get /readyz", "create selfsubjectaccessreviews.authorization.k8s.io"}
 # needed only by the health gate, for the summary, or to explain a stuck rollout
 LATER = {
     *(f"list {resource}.apps" for resource in ("daemonsets", "replicasets", "statefulsets")),
-    *("list machinepools.cluster.x-k8s.io", "list resourceslices.resource.k8s.io"),
+    "list resourceslices.resource.k8s.io",
     *("list events", "list apiservices.apiregistration.k8s.io", "list csinodes.storage.k8s.io"),
 }
 # only a run uses these: test_health_gate.py and test_try_pod.py in tests/engine have one without them
@@ -180,7 +179,6 @@ async def output_afterwards(cluster: KubernetesCluster) -> str:
         return error.message
     pool = {"metadata": {"name": "pool", "namespace": "kube-system", "uid": "1"}, "spec": {}}
     told = [await rollout_trouble(cluster, Group(api=CLUSTER["apiVersion"], kind="MachineDeployment", raw=pool))]
-    told += [one.pools_unread for one in (await read_machines(cluster)).clusters]
     world = World(nodes=None, cluster=cluster, clock=RealClock(), state=None, hooks=None)
     health = HealthReader(world=world, short_run_id="01234567", control_planes=(), notify=told.append)
     await health.cluster()

@@ -1,4 +1,11 @@
-"""Writes the samples of a release with that release's own code; README.md says how to run it."""
+"""Writes the samples of a release with that release's own code.
+
+Run it in a checkout of the release:
+
+    PYTHONPATH=. python CHECKOUT/tests/data/released/make.py CHECKOUT/tests/data/released/COMMIT KIND...
+
+Name only the kinds that the release stores in a new form, and delete the files that no test needs. Never edit a sample.
+"""
 
 import argparse
 import asyncio
