@@ -15,7 +15,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.checks import CHECKS, CheckResult
-from kubectl_upgrade.cli.commands.host_keys import failed_logins, report_logins
+from kubectl_upgrade.cli.connecting.logins import failed_logins, report_logins
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.wrapping import columns_of
