@@ -8,4 +8,4 @@ repos:
       - {id: mypy, name: mypy, entry: .venv/bin/mypy, language: unsupported, types: [python], pass_filenames: false}
       - {id: imports, name: import-linter, entry: .venv/bin/lint-imports, language: unsupported, types: [python], pass_filenames: false}
       - {id: shellcheck, name: shellcheck, entry: .venv/bin/python tools/lint_shell.py, language: unsupported, files: '^kubectl_upgrade/node/', pass_filenames: false}
-      - {id: schema, name: published schema is current, entry: .venv/bin/pytest -q tests/planfile/test_schema.py, language: unsupported, files: '^(kubectl_upgrade/(model|steps|checks|planfile)|schemas)/', pass_filenames: false}
+      - {id: schema, name: published schema is current, entry: .venv/bin/pytest -q tests/planfile/test_schema.py, language: unsupported, files: '^(kubectl_upgrade/(text|model|steps|checks|planfile)|schemas)/', pass_filenames: false}

@@ -7,7 +7,7 @@ import yaml
 from jsonschema import Draft202012Validator
 
 from bench.figures import MIB, median_seconds, print_figure
-from kubectl_upgrade.model.inventory import PoolNode
+from kubectl_upgrade.model.plan.inventory import PoolNode
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.plan import Plan

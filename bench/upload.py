@@ -7,7 +7,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from bench.figures import MIB, median_seconds, print_figure, run_measured
-from kubectl_upgrade.model.download_index import DownloadedFile
+from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Fence
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.downloads_directory import checksum_of

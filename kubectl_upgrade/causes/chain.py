@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.causes.known import Evidence, explain, manifest_of
 from kubectl_upgrade.causes.last_error import is_fatal, last_error, own_remedy, summarize_log_line
-from kubectl_upgrade.model.health import STATIC_PODS, Failure, Health, Link, LogLine, State
-from kubectl_upgrade.model.text import duration, visible
+from kubectl_upgrade.model.host.health import STATIC_PODS, Failure, Health, Link, LogLine, State
+from kubectl_upgrade.text.formatting import duration, visible
 
 _NAMES = {
     "runtime": "the container runtime",

@@ -10,8 +10,8 @@ from kubectl_upgrade.causes.last_error import last_error, summarize_log_line
 from kubectl_upgrade.facts.pods import MIRROR
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import AwaitedPod
-from kubectl_upgrade.model.text import duration, visible
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import duration, visible
 from kubectl_upgrade.world import Json, Machine, Nodes
 
 

@@ -6,7 +6,7 @@ A drain may have evicted the registry that serves it.
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from kubectl_upgrade.model.text import natural_sort_key, some_of, visible
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of, visible
 from kubectl_upgrade.world import Json
 
 _REASONS = {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "RegistryUnavailable"}

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import NamedTuple
 
-from kubectl_upgrade.model.health import STATIC_PODS, Failure, Health, Link
+from kubectl_upgrade.model.host.health import STATIC_PODS, Failure, Health, Link
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER, PLAN_REPAIR
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 
 KILL_API_SERVER = "`pkill -KILL -x kube-apiserver`"
 _RESTART_KUBELET = "run `systemctl restart kubelet`"

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Sequence
 
-from kubectl_upgrade.model.health import LogLine
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.host.health import LogLine
+from kubectl_upgrade.text.redaction import redacted
 
 _FATAL = re.compile(
     r"^(Error|error|panic|fatal error|containerd):|^F\d{4} |^(flag provided|invalid (boolean )?value)"

@@ -6,7 +6,7 @@ from kubectl_upgrade.causes.last_error import summarize_log_line
 from kubectl_upgrade.facts.pods import UNFINISHED
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.awaited import AwaitedPod, PodSelector
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Cluster, Json
 
 

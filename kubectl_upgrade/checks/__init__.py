@@ -59,11 +59,11 @@ from kubectl_upgrade.checks import (
     virtual_ip,
 )
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.decisions.failed_logins import FailedLogin
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.logins import FailedLogin
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import some_of, visible
+from kubectl_upgrade.text.redaction import redacted
 
 # in the order in which results are shown
 _ALL = (

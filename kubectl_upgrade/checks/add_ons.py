@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.add_ons import AddOn, recognise
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 _BY_HAND = "look it up in the project's documentation"
 # the first such minor version: https://github.com/cri-o/cri-o/pull/9401

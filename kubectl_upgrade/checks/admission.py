@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.apiserver import Admission, DryRun, Outcome
+from kubectl_upgrade.model.cluster.apiserver import Admission, DryRun, Outcome
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import rules_between
+from kubectl_upgrade.text.formatting import some_of
 
 _BLOCKING_OUTCOMES: tuple[Outcome, ...] = ("denied", "broken", "silent")
 

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from fnmatch import fnmatchcase
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
-from kubectl_upgrade.model.download_index import DOWNLOAD_AGAIN, DownloadIndex
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY, Setting
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.download_index import DOWNLOAD_AGAIN, DownloadIndex
+from kubectl_upgrade.model.host.kubelet_config import PULL_ALLOWLIST, PULL_POLICY, Setting
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import is_worker_image, needed_images
+from kubectl_upgrade.text.formatting import some_of
 
 # minor version of containerd 1 → its first patch release that notices a pin on an existing image
 _PINS_SINCE = {6: 25, 7: 10}

@@ -5,16 +5,16 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Literal
 
-from kubectl_upgrade.model.configuration import Difference, Settings
+from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS, RECOVERY_CAP_SECONDS
+from kubectl_upgrade.model.cluster.kept_pods import KubeletRestarts
+from kubectl_upgrade.model.cluster.local_volumes import Consent
+from kubectl_upgrade.model.cluster.nodes import NodeObject, nodes_to_drain
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_pods import KubeletRestarts
-from kubectl_upgrade.model.local_volumes import Consent
-from kubectl_upgrade.model.nodes import NodeObject, nodes_to_drain
-from kubectl_upgrade.model.system import Host, System
-from kubectl_upgrade.model.text import shortened_change, some_of
+from kubectl_upgrade.model.host.configuration import Difference, Settings
+from kubectl_upgrade.model.host.system import Host, System
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, RECOVERY_CAP_SECONDS
+from kubectl_upgrade.text.formatting import shortened_change, some_of
 
 
 class Level(Enum):

@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.decisions.kubelet_endpoint import makes_kubelets_local, uses_own_api_server
+from kubectl_upgrade.model.cluster.network import NetworkDaemon
+from kubectl_upgrade.model.cluster.webhooks import BootWebhook, Route, policy_patches
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubelet_endpoint import makes_kubelets_local, uses_own_api_server
-from kubectl_upgrade.model.network import NetworkDaemon
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.webhooks import BootWebhook, Route, policy_patches
+from kubectl_upgrade.text.formatting import some_of
 
 
 class _Deadlock(NamedTuple):

@@ -4,11 +4,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.certificates import Certificate, Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.host.certificates import Certificate, Certificates
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
+from kubectl_upgrade.text.formatting import some_of
 
 _DAY = 86_400
 _SOON = 30 * _DAY

@@ -2,7 +2,7 @@
 
 import re
 
-from kubectl_upgrade.model.system import CgroupV1
+from kubectl_upgrade.model.host.system import CgroupV1
 
 _KERNEL = (5, 8)
 # the version in RHEL 8, the oldest distribution that supports cgroup v2

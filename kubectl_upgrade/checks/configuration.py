@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, KubeadmConfig
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Unknown
 

@@ -4,10 +4,10 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.configuration import KubeletSettings
-from kubectl_upgrade.model.containerd import SUGGESTED_PLAN, containerd_version, is_exact
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.host.configuration import KubeletSettings
+from kubectl_upgrade.model.host.containerd import SUGGESTED_PLAN, containerd_version, is_exact
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between, rules_for, rules_up_to

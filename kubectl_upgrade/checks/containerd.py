@@ -5,11 +5,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
-from kubectl_upgrade.model.containerd import Containerd, containerd_version, is_exact
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.containerd import Containerd, containerd_version, is_exact
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.formatting import some_of
 
 _GPU_TOOLKIT = "nvidia.com/gpu.deploy.container-toolkit"
 # https://containerd.io/releases/ supports these besides one minor version at a time

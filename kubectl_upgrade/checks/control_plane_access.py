@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.endpoint import EndpointSeen, host_and_port, join_host_port
+from kubectl_upgrade.decisions.quorum import external_etcd_problem
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen, host_and_port, join_host_port
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import AddOns
-from kubectl_upgrade.model.quorum import external_etcd_problem
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, KubeadmConfig
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, rules_for

@@ -4,11 +4,11 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.etcd import Etcd
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, FreeSpace, System
+from kubectl_upgrade.model.host.system import BACKUPS_FOLDER, KUBEADM_FOLDER, PACKAGES_FOLDER, FreeSpace, System
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
 from kubectl_upgrade.rules import is_worker_image, needed_images, unknown_images

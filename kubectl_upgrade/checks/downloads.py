@@ -4,11 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
-from kubectl_upgrade.model.download_index import IN_AN_AIR_GAP
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.packages import ImageSeen, ImageState, Offers, Packages
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.download_index import IN_AN_AIR_GAP
+from kubectl_upgrade.model.host.packages import ImageSeen, ImageState, Offers, Packages
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version, package_version
 from kubectl_upgrade.package_families import FAMILIES
@@ -20,6 +19,7 @@ from kubectl_upgrade.rules import (
     rules_for,
     unknown_images,
 )
+from kubectl_upgrade.text.formatting import some_of
 
 _UNKNOWN_FIX = (
     "the step fetch-packages checks again before anything changes, and stops the upgrade if the version is missing"

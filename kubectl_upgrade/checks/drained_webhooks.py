@@ -4,11 +4,11 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.cluster.webhooks import Need, ServedWebhook
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.webhooks import Need, ServedWebhook
+from kubectl_upgrade.text.formatting import some_of
 
 # what the run itself waits for while a webhook restarts
 _DELAYING = (Need.NODES, Need.LEASES, Need.EVICTIONS)

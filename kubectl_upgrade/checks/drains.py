@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import some_of
 
 
 @Check(levels=(Level.WARN,), reads=("nodes", "pods"))

@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.decisions.quorum import etcd_problem, survives_one_stop
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.quorum import etcd_problem, survives_one_stop
 from kubectl_upgrade.model.unknown import Maybe
 
 

@@ -5,15 +5,15 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.node_access import lacks_control_plane
-from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.packages import UnavailableImage
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.packages import UnavailableImage
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import OFFICIAL_REGISTRY, etcd_repository, images_with, rules_between, rules_up_to
 from kubectl_upgrade.rules.rule_types import EtcdRule
+from kubectl_upgrade.text.formatting import some_of
 
 # since v1.36 kubeadm gives every etcd the flags --feature-gates and --watch-progress-notify-interval, which only etcd
 # 3.6 and later know: see getEtcdCommand in cmd/kubeadm/app/phases/etcd/local.go

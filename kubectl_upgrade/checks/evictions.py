@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.workloads import holds
 
 _READS = ("nodes", "pods", "controllers")

@@ -4,10 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.etcd import EtcdEndpoint, etcd_version
+from kubectl_upgrade.decisions.quorum import survives_one_stop
+from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint, etcd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.packages import ImageSeen
-from kubectl_upgrade.model.quorum import survives_one_stop
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import etcd_repository, images_with

@@ -6,9 +6,9 @@ from itertools import chain, islice
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.places import KUBELET_CONFIG, LOWEST_VERSION, Place, is_rewritten_on_node, places_of
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.decisions.kept_settings import changed_kubelets
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kept_settings import changed_kubelets
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between

@@ -6,14 +6,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
 from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
 from kubectl_upgrade.checks.kubelets import next_setting
-from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
+from kubectl_upgrade.decisions.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KubeletConfig
-from kubectl_upgrade.model.system import Host
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.kubelet_config import CONFIG_MAP, KubeletConfig
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import rules_between, rules_for
 from kubectl_upgrade.rules.rule_types import KernelRule
+from kubectl_upgrade.text.formatting import some_of
 
 
 @Check(

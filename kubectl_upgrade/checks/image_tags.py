@@ -4,11 +4,11 @@ import re
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.decisions.pod_destinations import Destinations
+from kubectl_upgrade.model.cluster.nodes import MovingPod, TaggedImage
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import MovingPod, TaggedImage
-from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 
 # a full version, a commit or a date, which publishers do not usually move to other software
 _FIXED_TAG = re.compile(r":[^/:]*(\d+\.\d+\.\d+|[0-9a-f]{7}|\d{4}-\d\d-\d\d)[^/:]*$")

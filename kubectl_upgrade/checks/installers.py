@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.decisions.unmanaged_components import unmanaged_components
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.unmanaged import unmanaged_components
 
 
 @Check(levels=(Level.WARN, Level.INFO), reads=("kubeadm_config", "add_ons"), only_upgrades=True)

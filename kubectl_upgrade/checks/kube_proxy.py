@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import AddOns
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_up_to

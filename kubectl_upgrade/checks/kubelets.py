@@ -5,9 +5,15 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, systems
-from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
+from kubectl_upgrade.decisions.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubelet_config import CONFIG_MAP, KUBEADM_CONFIG_FILE, KubeletConfig, ManagerState, Setting
+from kubectl_upgrade.model.host.kubelet_config import (
+    CONFIG_MAP,
+    KUBEADM_CONFIG_FILE,
+    KubeletConfig,
+    ManagerState,
+    Setting,
+)
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.rules import missed_conversions, rules_for
 

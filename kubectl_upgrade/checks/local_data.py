@@ -4,8 +4,8 @@ from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.data_advice import advice_for, grouped, problem_of
 from kubectl_upgrade.workloads.local_data import LocalData, names_of
 

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.machines import DeploymentObject, Machines
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.machines import DeploymentObject, Machines
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
+from kubectl_upgrade.text.formatting import several, some_of
 
 
 @Check(levels=(Level.BLOCKER, Level.WARN), reads=("nodes", "machines"), mandatory=True)

@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.removed import refused_flags
-from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered, without_gates
+from kubectl_upgrade.decisions.kept_settings import KEPT, is_other_repository, manifest_setting
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import KEPT, is_other_repository, manifest_setting
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION
+from kubectl_upgrade.model.host.configuration import ComponentFlags, Difference, Rendered, without_gates
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version

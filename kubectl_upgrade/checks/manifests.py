@@ -6,12 +6,12 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
 from kubectl_upgrade.checks.manifest_edits import manifest_edits
-from kubectl_upgrade.model.configuration import ComponentFlags, Difference, Rendered
+from kubectl_upgrade.decisions.kept_settings import manifest_setting
+from kubectl_upgrade.model.cluster.kubeadm_config import SECTIONS, KubeadmConfig
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
-from kubectl_upgrade.model.kept_settings import manifest_setting
-from kubectl_upgrade.model.kubeadm_config import SECTIONS, KubeadmConfig
+from kubectl_upgrade.model.host.configuration import ComponentFlags, Difference, Rendered
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLDER
-from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 _GATE = "PreventStaticPodAPIReferences"

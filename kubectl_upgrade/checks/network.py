@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import several, some_of
 
 
 @Check(levels=(Level.WARN,), reads=("nodes", "network"), all_nodes=True)

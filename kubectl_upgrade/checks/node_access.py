@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 from shlex import quote
 
+from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
-from kubectl_upgrade.model.certificates import Identity
-from kubectl_upgrade.model.endpoint import host_and_port, may_be_a_node
+from kubectl_upgrade.decisions.failed_logins import FailedLogin, login_problems
+from kubectl_upgrade.model.cluster.endpoint import host_and_port, may_be_a_node
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
-from kubectl_upgrade.model.logins import FailedLogin, login_problems
-from kubectl_upgrade.model.lost_nodes import DELETE_NODE
+from kubectl_upgrade.model.host.certificates import Identity
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version
 

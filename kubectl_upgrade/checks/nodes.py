@@ -2,20 +2,20 @@
 
 from collections.abc import Iterator, Sequence
 
+from kubectl_upgrade.advice.continuing import plan_command
+from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, systems
 from kubectl_upgrade.checks.node_access import is_down, last_resort
-from kubectl_upgrade.model.continuing import plan_command
+from kubectl_upgrade.model.cluster.nodes import NodeObject
+from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet
-from kubectl_upgrade.model.health import Health
-from kubectl_upgrade.model.lost_nodes import DELETE_NODE
+from kubectl_upgrade.model.host.health import Health
+from kubectl_upgrade.model.host.system import Host, System
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.placement import CORDON_TAINT
-from kubectl_upgrade.model.system import Host, System
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, lag_problem
+from kubectl_upgrade.text.formatting import several, some_of
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("health",), mandatory=True, blocks_only_before_start=False)

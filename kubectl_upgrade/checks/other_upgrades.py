@@ -3,17 +3,17 @@
 from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.names import (
     EMULATION_ANNOTATION,
     KUBEONE_LABELS,
     PREPARE_RUN_ID,
     RUN_LABEL,
 )
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import System
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.package_families import DNF
 

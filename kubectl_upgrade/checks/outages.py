@@ -5,13 +5,13 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.decisions.pod_destinations import Destinations
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
+from kubectl_upgrade.model.cluster.workloads import may_serve_without_restarts
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.placement import CORDON_TAINT
-from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import may_serve_without_restarts
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 
 _CONTROL_PLANE_TAINT = "node-role.kubernetes.io/control-plane"
 

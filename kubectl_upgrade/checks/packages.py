@@ -6,15 +6,15 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, systems
-from kubectl_upgrade.model.containerd import containerd_version
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, files_of, lost_edit
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.system import Host, System
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.containerd import containerd_version
+from kubectl_upgrade.model.host.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, files_of, lost_edit
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host, System
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.package_families import BINARY, FAMILIES
+from kubectl_upgrade.text.formatting import some_of
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"), mandatory=True)

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.system import PACKAGES_FOLDER
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import PACKAGES_FOLDER
 from kubectl_upgrade.package_families import BINARY, DNF, ZYPPER
 
 # Of the binaries that system.sh looks for, these are needed only on some nodes. Every node needs the others.

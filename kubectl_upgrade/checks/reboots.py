@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
 from kubectl_upgrade.checks.kubelets import next_setting
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Reboot
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.system import Reboot
+from kubectl_upgrade.text.formatting import some_of
 
 
 class _Problem(NamedTuple):

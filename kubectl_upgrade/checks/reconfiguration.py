@@ -5,15 +5,15 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
 from kubectl_upgrade.checks.configuration import HAS_ADD_ON_PHASES
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings, Rendered
-from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.reconfiguration import (
+from kubectl_upgrade.decisions.reconfiguration import (
     new_add_ons,
     new_manifests,
     new_names,
     new_settings,
     rendered_control_planes,
 )
+from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings, Rendered
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 _EDIT = "kubectl -n kube-system edit cm kubeadm-config"

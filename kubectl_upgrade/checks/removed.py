@@ -7,11 +7,11 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, ans
 from kubectl_upgrade.checks.feature_gates import has_refused_gate
 from kubectl_upgrade.checks.kubelets import next_setting
 from kubectl_upgrade.checks.places import LOWEST_VERSION, Place, on_nodes, places_of
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.host.configuration import ComponentFlags
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Host
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import notes_between, rules_between

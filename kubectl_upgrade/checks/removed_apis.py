@@ -3,13 +3,13 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.apiserver import Apiserver, ApiUse
+from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse
+from kubectl_upgrade.model.cluster.workloads import ApiWriter
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import ApiWriter
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.rule_types import Rules
+from kubectl_upgrade.text.formatting import some_of
 
 _GUIDE = "https://kubernetes.io/docs/reference/using-api/deprecation-guide/"
 

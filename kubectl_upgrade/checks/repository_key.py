@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.repository_key import RepositoryKey
+from kubectl_upgrade.model.host.packages import Offers
+from kubectl_upgrade.model.host.repository_key import RepositoryKey
 
 _STEP = "the step refresh-repository-key"
 

@@ -4,10 +4,10 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
 from kubectl_upgrade.checks.node_access import lacks_control_plane
-from kubectl_upgrade.model.apiserver import ConnectionHold
+from kubectl_upgrade.decisions.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
+from kubectl_upgrade.model.cluster.apiserver import ConnectionHold
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import AddOns
-from kubectl_upgrade.model.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 

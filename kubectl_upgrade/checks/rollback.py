@@ -5,10 +5,10 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.configuration import Difference, Settings, without_gates
+from kubectl_upgrade.decisions.kept_settings import WORKLOADS, changed_objects, is_somebodys, manifest_setting
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, SECTIONS
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import WORKLOADS, changed_objects, is_somebodys, manifest_setting
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS
+from kubectl_upgrade.model.host.configuration import Difference, Settings, without_gates
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between

@@ -4,8 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.facts.machines.objects import SKIP_CHECKS
-from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.machines import (
+from kubectl_upgrade.model.cluster.machines import (
     ClusterObject,
     ControlPlaneObject,
     DeploymentObject,
@@ -13,9 +12,10 @@ from kubectl_upgrade.model.machines import (
     RefusedPatch,
     image_field,
 )
-from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.formatting import duration, some_of
 
 
 @Check(levels=(Level.BLOCKER, Level.WARN), reads=("machines",), only_upgrades=True)

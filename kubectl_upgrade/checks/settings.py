@@ -5,9 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
 from kubectl_upgrade.checks.configuration import how_to_disable
-from kubectl_upgrade.model.configuration import Difference
-from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kept_settings import (
+from kubectl_upgrade.decisions.kept_settings import (
     ABSENT,
     can_be_kept,
     changed_kubelets,
@@ -17,7 +15,9 @@ from kubectl_upgrade.model.kept_settings import (
     is_somebodys,
     missed_uploads,
 )
-from kubectl_upgrade.model.reconfiguration import new_add_ons
+from kubectl_upgrade.decisions.reconfiguration import new_add_ons
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.host.configuration import Difference
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 _PATCHES = "https://kubernetes.io/docs/setup/production-environment/tools/kubeadm/control-plane-flags/#patches"

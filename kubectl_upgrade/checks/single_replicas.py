@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.decisions.pod_destinations import Destinations
+from kubectl_upgrade.model.cluster.workloads import SingleReplica
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import SingleReplica
+from kubectl_upgrade.text.formatting import some_of
 
 _NAMED = 10
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
 from kubectl_upgrade.checks.manifest_edits import manifest_edits
+from kubectl_upgrade.decisions.kept_settings import manifest_setting
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import manifest_setting
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version

@@ -6,16 +6,16 @@ from dataclasses import replace
 from itertools import pairwise
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.decisions.pod_destinations import Destinations
+from kubectl_upgrade.model.cluster.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRestarts, PodTrait
+from kubectl_upgrade.model.cluster.nodes import NodeObject, needs_drain
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRestarts, PodTrait
-from kubectl_upgrade.model.nodes import NodeObject, needs_drain
-from kubectl_upgrade.model.system import System
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
+from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.rules import hazards_between, may_skip_drain, rules_for
 from kubectl_upgrade.rules.rule_types import Hazard
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 _NAMED = 10
 

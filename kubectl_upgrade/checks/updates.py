@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Update, Updates
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.host.packages import Update, Updates
+from kubectl_upgrade.text.formatting import several
 
 # the kernel (not each of its versions), container runtimes, libc and libssl, as the package managers name them
 _KERNEL = r"linux-image-[a-z].*|kernel|kernel-core|kernel-default"

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.model.cluster.kubeadm_config import behaves_as
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import behaves_as
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import (

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.decisions.virtual_ip import holders
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.virtual_ip import holders
 
 
 @Check(levels=(Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "endpoint"))

@@ -15,10 +15,10 @@ from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection, hooks_directory
 from kubectl_upgrade.cli.terminal.output import error_lines, for_display, notify
 from kubectl_upgrade.cli.terminal.summary import result_lines
-from kubectl_upgrade.model.comparison import ALL_HEALTHY
-from kubectl_upgrade.model.downtime import DISK_PRESSURE, DOWN
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import AFTER_APPLY
+from kubectl_upgrade.model.run.comparison import ALL_HEALTHY
+from kubectl_upgrade.model.run.downtime import DISK_PRESSURE, DOWN
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave

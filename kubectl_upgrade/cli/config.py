@@ -21,8 +21,8 @@ from kubectl_upgrade.model.names import (
     OFFICIAL_CONTAINERD_URL,
     OFFICIAL_PACKAGES_URL,
 )
-from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.older_formats.settings import convert_setting
+from kubectl_upgrade.text.units import duration_seconds
 
 _CORRECT = "correct the file; it is YAML, such as `ssh: {user: ops}`"
 

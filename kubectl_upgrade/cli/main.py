@@ -86,7 +86,7 @@ def keep_traceback() -> Path:
     from pathlib import Path
     from tempfile import NamedTemporaryFile
 
-    from kubectl_upgrade.model.redaction import redacted
+    from kubectl_upgrade.text.redaction import redacted
     from kubectl_upgrade.world.state import default_root, private_directory
 
     text = f"upgrade-cp {full_version()}, Python {sys.version}\n\n{traceback.format_exc()}"

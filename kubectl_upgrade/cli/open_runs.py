@@ -8,13 +8,13 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
+from kubectl_upgrade.advice.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.apply_command import ApplyCommand
-from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.model.errors import ApiError, PlanError, UpgradeError, UsageError
-from kubectl_upgrade.model.journal_entry import last_event
 from kubectl_upgrade.model.names import NAMESPACE, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import last_event
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.lock import Holder

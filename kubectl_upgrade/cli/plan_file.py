@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.terminal.output import notify
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import PlanError, UsageError
 
 if TYPE_CHECKING:

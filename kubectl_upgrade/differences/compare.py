@@ -10,12 +10,12 @@ from typing import NamedTuple
 
 from kubectl_upgrade.differences import diff, kubelet
 from kubectl_upgrade.differences.diff import as_flags, as_text, as_yaml, difference, parsed_flags, parsed_yaml
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Machine
 
 type Lines = tuple[str, ...]

@@ -11,8 +11,8 @@ from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.model.redaction import MASK, Redactor, mask
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
+from kubectl_upgrade.text.redaction import MASK, Redactor, mask
 
 MAX_LINES = 200
 # only for lines that do not change

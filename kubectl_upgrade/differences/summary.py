@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.differences.compare import CONFIG_MAP, Comparison, Lines, shows_differences
 from kubectl_upgrade.differences.kubelet import CONFIG
-from kubectl_upgrade.model.text import natural_sort_key
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of_hop
@@ -16,6 +15,7 @@ from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmUpgrade
 from kubectl_upgrade.steps.renewal import ReconfigureNode
 from kubectl_upgrade.steps.targets import Target
+from kubectl_upgrade.text.formatting import natural_sort_key
 
 # if a document differs in more ways than this, only the nodes of the rarest ones are named
 MAX_VARIANTS = 10

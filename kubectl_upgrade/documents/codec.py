@@ -1,7 +1,7 @@
 """Converts the plain data of a document to dataclasses and back, and reports every value that the types reject.
 
-Fields are camelCase in documents. The allow-list types in model/types.py define which values a field may have. A class
-whose document form differs from its fields provides its own codec: `from_plain` and `to_plain`.
+Fields are camelCase in documents. The allow-list types in model/plan/types.py define which values a field may have. A
+class whose document form differs from its fields provides its own codec: `from_plain` and `to_plain`.
 """
 
 import dataclasses
@@ -14,9 +14,9 @@ from types import NoneType
 from typing import Annotated, Any, Literal, TypeAliasType, Union, get_args, get_origin, get_type_hints
 
 from kubectl_upgrade.documents.problem import Problem, Where, quote_value
-from kubectl_upgrade.model.text import UNSEEN
-from kubectl_upgrade.model.types import VERSION, OneOf, Pattern, Range, Size
+from kubectl_upgrade.model.plan.types import VERSION, OneOf, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.formatting import UNSEEN
 
 # Takes a value, its location in the document, and a list to which it appends the problems that it finds. If it appends
 # any, its result must not be used.

@@ -13,7 +13,7 @@ from typing import Any
 import yaml
 
 from kubectl_upgrade.documents.yaml import DocumentError, paste_hint, yaml_text
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 # enough for a kubeconfig with 5,000 clusters; a value takes hundreds of bytes in memory
 _MAX_VALUES = 200_000

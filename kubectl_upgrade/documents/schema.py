@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Annotated, Any, Literal, get_args, get_origin
 
 from kubectl_upgrade.documents.codec import Field, encode, fields_of, members
-from kubectl_upgrade.model.types import VERSION, OneOf, Pattern, Range, Size
+from kubectl_upgrade.model.plan.types import VERSION, OneOf, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version
 
 type Schema = dict[str, Any]

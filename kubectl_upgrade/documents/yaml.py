@@ -11,8 +11,8 @@ import yaml
 
 from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem, Where, format_location, quote_value
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.text import UNSEEN
+from kubectl_upgrade.text.formatting import UNSEEN
+from kubectl_upgrade.text.parse_errors import ParseError
 
 type Plain = Scalar | list[Plain] | dict[str, Plain]
 # line and column, both from 1

@@ -15,8 +15,8 @@ from ssl import SSLError
 from typing import Any, BinaryIO, NamedTuple
 from urllib.error import HTTPError, URLError
 
-from kubectl_upgrade.model.download_index import FILE_PATH, DownloadedFile
 from kubectl_upgrade.model.errors import AccessError, PreflightError
+from kubectl_upgrade.model.host.download_index import FILE_PATH, DownloadedFile
 from kubectl_upgrade.world.downloads_directory import checksum_of
 
 _STALL_SECONDS = 30

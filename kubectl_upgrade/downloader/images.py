@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import BinaryIO
 
 from kubectl_upgrade.downloader.files import RETRY, Files, NotPublishedError, writing
-from kubectl_upgrade.model.download_index import image_path
 from kubectl_upgrade.model.errors import AccessError, UsageError
+from kubectl_upgrade.model.host.download_index import image_path
 
 
 def find_skopeo() -> str:

@@ -18,10 +18,10 @@ from xml.etree import ElementTree as ET
 from kubectl_upgrade.downloader.files import Checksum, Files, NotPublishedError
 from kubectl_upgrade.facts.hosts.openpgp import dearmored, signing_keys
 from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.model.repository_key import SigningKey
-from kubectl_upgrade.model.text import natural_sort_key
+from kubectl_upgrade.model.host.repository_key import SigningKey
 from kubectl_upgrade.rules import known_minors
+from kubectl_upgrade.text.formatting import natural_sort_key
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 
 _KEYS = {"deb": "Release.key", "rpm": "repodata/repomd.xml.key"}
 _SIGNATURES = {"deb": "InRelease", "rpm": "repodata/repomd.xml.asc"}

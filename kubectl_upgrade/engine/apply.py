@@ -32,7 +32,6 @@ from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Run, open_run, take_lock
 from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import (
     AccessError,
     ApiError,
@@ -43,6 +42,7 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     WindowClosedError,
 )
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world import Journal, World
 

@@ -11,7 +11,6 @@ from kubectl_upgrade.engine.run_state.events import ApiAsked, Note, Watch
 from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import (
     AccessError,
     ApiError,
@@ -22,7 +21,8 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
 )
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Clock, Cluster, Json
 
 # how long creating the probe's Lease may delay the run

@@ -6,8 +6,8 @@ from contextlib import asynccontextmanager, suppress
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_disk_pressure
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.run import journal_event
 
 # The list of a large cluster is requested less often. By default, a kubelet keeps the condition for five minutes.
 _SHORTEST_PAUSE, _LONGEST_PAUSE, _SECONDS_PER_NODE = 10, 240, 0.5

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from functools import partial
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, find_campaign_run, result_of
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.preflight.lock_watch import LockWatch
@@ -15,7 +16,6 @@ from kubectl_upgrade.engine.remote.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.retired import require_no_retired_steps

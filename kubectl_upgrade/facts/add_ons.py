@@ -9,15 +9,15 @@ from dataclasses import dataclass
 from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document, only_document
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
-from kubectl_upgrade.model.containerd import containerd_version
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
 from kubectl_upgrade.model.errors import NotFoundError
-from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
+from kubectl_upgrade.model.host.containerd import containerd_version
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.text.formatting import several
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.world import Cluster, Json
 
 CONFIG_MAPS = "/api/v1/namespaces/kube-system/configmaps"

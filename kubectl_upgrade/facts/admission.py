@@ -11,11 +11,11 @@ from kubectl_upgrade.facts.boot_webhooks import read_boot_webhooks
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
 from kubectl_upgrade.facts.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webhook, required_webhooks
 from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
-from kubectl_upgrade.model.apiserver import Admission, DryRun, Outcome, RequiredWebhook
+from kubectl_upgrade.model.cluster.apiserver import Admission, DryRun, Outcome, RequiredWebhook
+from kubectl_upgrade.model.cluster.network import NetworkDaemon
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
-from kubectl_upgrade.model.network import NetworkDaemon
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 

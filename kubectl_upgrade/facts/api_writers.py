@@ -5,8 +5,8 @@ from collections.abc import Collection, Sequence
 
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.shapes import ManagedShape
+from kubectl_upgrade.model.cluster.workloads import ApiWriter
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import ApiWriter
 from kubectl_upgrade.world import Cluster, Json
 
 # field managers of Kubernetes itself, which move to the new API with the upgrade

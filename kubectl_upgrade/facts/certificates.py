@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 from hashlib import sha256
 
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Cluster, Json
 
 CA_PATH = "/api/v1/namespaces/kube-system/configmaps/kube-root-ca.crt"

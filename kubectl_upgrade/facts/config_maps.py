@@ -7,20 +7,20 @@ from collections.abc import Iterable, Iterator
 from hashlib import sha256
 from typing import Any
 
+from kubectl_upgrade.decisions.kept_settings import WORKLOADS
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.add_ons import corefile_settings
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.kubeadm_config import emulation
 from kubectl_upgrade.facts.kubelet_config import has_value
-from kubectl_upgrade.model.configuration import Settings
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.errors import NotFoundError
-from kubectl_upgrade.model.inventory import ReplacedObjects
-from kubectl_upgrade.model.kept_settings import WORKLOADS
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
-from kubectl_upgrade.model.parse_errors import parse_failure
-from kubectl_upgrade.model.units import duration_seconds
+from kubectl_upgrade.model.host.configuration import Settings
+from kubectl_upgrade.model.plan.inventory import ReplacedObjects
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.older_formats.marks import etcd_pin
+from kubectl_upgrade.text.parse_errors import parse_failure
+from kubectl_upgrade.text.units import duration_seconds
 from kubectl_upgrade.world import Cluster, Json
 
 _PATH = "/api/v1/namespaces/kube-system/configmaps"

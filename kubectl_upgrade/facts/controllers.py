@@ -7,9 +7,9 @@ from kubectl_upgrade.facts.declared_times import deadline_of
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
+from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, Job, StatefulSet
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, Job, StatefulSet
 from kubectl_upgrade.world import Cluster, Json
 
 # the API server's default

@@ -2,8 +2,8 @@
 
 from datetime import datetime
 
+from kubectl_upgrade.model.cluster.workloads import Controllers, Deadline
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import Controllers, Deadline
 from kubectl_upgrade.world import Json
 
 # Kubernetes' defaults. Only Deployments have a progress deadline, so the default applies to all other kinds.

@@ -28,19 +28,19 @@ from kubectl_upgrade.facts.pods import (
     read_static_pods,
 )
 from kubectl_upgrade.facts.probe_hosts import probe_hosts, probe_nodes
-from kubectl_upgrade.model.apiserver import Admission
+from kubectl_upgrade.model.cluster.apiserver import Admission
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.cluster.machines import Machines
+from kubectl_upgrade.model.cluster.network import PodNetwork
+from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject, Pdb, nodes_to_drain
+from kubectl_upgrade.model.cluster.placement import Volumes
+from kubectl_upgrade.model.cluster.workloads import Controllers
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.machines import Machines
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.network import PodNetwork
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, nodes_to_drain
-from kubectl_upgrade.model.packages import ImageSeen
-from kubectl_upgrade.model.placement import Volumes
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.workloads import Controllers
 from kubectl_upgrade.world import Cluster, Json, Machine, World
 
 type ProbeWorkers = Literal["auto", "all", "sample", "none"]

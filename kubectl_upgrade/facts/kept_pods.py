@@ -9,10 +9,10 @@ from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import KeptPodShape
+from kubectl_upgrade.model.cluster.kept_pods import KeptPod, PodTrait
+from kubectl_upgrade.model.cluster.nodes import NodeObject
+from kubectl_upgrade.model.cluster.placement import CORDON_TAINT, Placement, Taint
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_pods import KeptPod, PodTrait
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.placement import CORDON_TAINT, Placement, Taint
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json, World
 

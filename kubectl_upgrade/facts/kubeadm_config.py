@@ -6,15 +6,21 @@ from typing import Any, Literal
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating
-from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
-from kubectl_upgrade.model.endpoint import host_and_port
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
+from kubectl_upgrade.model.cluster.kubeadm_config import (
+    EMULATED_VERSION,
+    SECTIONS,
+    Emulation,
+    KubeadmConfig,
+    emulated_line,
+)
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, Emulation, KubeadmConfig, emulated_line
+from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
-from kubectl_upgrade.model.parse_errors import parse_failure
-from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.older_formats.marks import etcd_pin
+from kubectl_upgrade.text.parse_errors import parse_failure
+from kubectl_upgrade.text.units import duration_seconds
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"

@@ -15,10 +15,10 @@ from ruamel.yaml.error import YAMLError
 from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.model.configuration import without_gates
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_value
+from kubectl_upgrade.model.host.configuration import without_gates
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 
 NONE = "none"
 

@@ -7,7 +7,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubectl_upgrade.model.units import amount
+from kubectl_upgrade.text.units import amount
 
 # defaults from pkg/kubelet/apis/config/v1beta1/defaults.go and pkg/kubelet/eviction/defaults_linux.go
 _MAX_PODS = 110

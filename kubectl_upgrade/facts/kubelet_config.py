@@ -6,11 +6,11 @@ from datetime import datetime
 from typing import Any
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.kubelet_config import PULL_ALLOWLIST, PULL_POLICY
+from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
+from kubectl_upgrade.model.host.kubelet_config import PULL_ALLOWLIST, PULL_POLICY
 from kubectl_upgrade.model.names import FIELD_MANAGER, MANIFESTS_FOLDER
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Json
 
 PATH = "/api/v1/namespaces/kube-system/configmaps/kubelet-config"

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 
-from kubectl_upgrade.model.local_volumes import SAFE_TO_EVICT, SAFE_VOLUMES, LocalVolume
+from kubectl_upgrade.model.cluster.local_volumes import SAFE_TO_EVICT, SAFE_VOLUMES, LocalVolume
 from kubectl_upgrade.world import Json
 
 

@@ -8,10 +8,10 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import UNFINISHED, controller, match_labels
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.facts.shapes import ReplicaShape
-from kubectl_upgrade.model.network import NetworkDaemon, PodNetwork
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.cluster.network import NetworkDaemon, PodNetwork
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.unknown import Maybe
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Cluster, Json
 
 

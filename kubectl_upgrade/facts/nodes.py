@@ -5,11 +5,11 @@ from collections.abc import Sequence
 
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import NodeHealthShape, NodeShape
+from kubectl_upgrade.model.cluster.nodes import NodeObject
+from kubectl_upgrade.model.cluster.placement import Taint
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.parse_errors import parse_failure
-from kubectl_upgrade.model.placement import Taint
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
 
 # kubeadm's constants.LabelNodeRoleControlPlane

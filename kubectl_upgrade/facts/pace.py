@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 

@@ -5,7 +5,7 @@ from functools import lru_cache
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.shapes import VolumeShape
-from kubectl_upgrade.model.placement import (
+from kubectl_upgrade.model.cluster.placement import (
     NAME_FIELD,
     NodeSelector,
     PersistentVolume,

@@ -6,8 +6,8 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.pods import UNFINISHED, must_move
 from kubectl_upgrade.facts.shapes import PodShape
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.placement import Partner, PodAffinityTerm
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.cluster.placement import Partner, PodAffinityTerm
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Cluster, Json
 

@@ -9,8 +9,8 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import must_move
 from kubectl_upgrade.facts.shapes import NodeImagesShape, PodImagesShape
-from kubectl_upgrade.model.nodes import TagDigests
-from kubectl_upgrade.model.packages import PodImage
+from kubectl_upgrade.model.cluster.nodes import TagDigests
+from kubectl_upgrade.model.host.packages import PodImage
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Cluster, Json
 

@@ -14,13 +14,13 @@ from kubectl_upgrade.facts.local_volumes import local_volumes_of
 from kubectl_upgrade.facts.placement import claims_of, placement_of
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import PodShape
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_line
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb, TaggedImage
 from kubectl_upgrade.model.facts import StaticPod
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_line
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
-from kubectl_upgrade.model.nodes import MovingPod, Pdb, TaggedImage
-from kubectl_upgrade.model.parse_errors import parse_failure
-from kubectl_upgrade.model.redaction import redacted
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.text.parse_errors import parse_failure
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import Cluster, Json
 
 _PODS = "/api/v1/pods"

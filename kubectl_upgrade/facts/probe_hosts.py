@@ -6,12 +6,12 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Any
 
+from kubectl_upgrade.decisions.failed_logins import FailedLogin
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.endpoint import may_be_a_node
+from kubectl_upgrade.model.cluster.endpoint import may_be_a_node
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, LoginError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.logins import FailedLogin
-from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, FactOutput, Machine, Nodes, World
 

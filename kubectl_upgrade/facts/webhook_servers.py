@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.facts import webhook_rules as rules
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -11,12 +12,11 @@ from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move, selector
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.facts.webhook_rules import Request, Webhook
-from kubectl_upgrade.model.destinations import Destinations
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import CORDON_TAINT
+from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
+from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
+from kubectl_upgrade.model.cluster.webhooks import Need, ServedWebhook
+from kubectl_upgrade.model.cluster.workloads import STATEFUL_SET
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.webhooks import Need, ServedWebhook
-from kubectl_upgrade.model.workloads import STATEFUL_SET
 from kubectl_upgrade.world import Cluster, Json
 
 # the API server sets it on every namespace

@@ -3,6 +3,7 @@
 from collections import Counter
 from dataclasses import dataclass, field
 
+from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
@@ -10,9 +11,8 @@ from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import UNFINISHED, controller, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import ReplicaShape
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.model.cluster.workloads import JOB, Controllers
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.workloads import JOB, Controllers
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Cluster, Json

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import NamedTuple
 
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Clock, Json
 
 type Relay = Callable[[bytes], Awaitable[bytes | None]]

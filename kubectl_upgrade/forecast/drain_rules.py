@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from kubectl_upgrade.facts.pods import PdbMatcher, controller, moving_pod, must_move
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.forecast.census import Census
-from kubectl_upgrade.model.local_volumes import is_named
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.cluster.local_volumes import is_named
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.cluster.workloads import STATEFUL_SET, StatefulSet
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import STATEFUL_SET, StatefulSet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads import holds
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload

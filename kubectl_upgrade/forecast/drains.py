@@ -13,8 +13,8 @@ from kubectl_upgrade.forecast.drain_rules import DrainRules, Move, allowed_evict
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.forecast.scheduler import Scheduler
 from kubectl_upgrade.forecast.workloads import Workloads
+from kubectl_upgrade.model.cluster.nodes import Pdb
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.nodes import Pdb
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads.holds import blocking_operator

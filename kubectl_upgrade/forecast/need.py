@@ -15,7 +15,7 @@ from kubectl_upgrade.facts.shapes import NodeHealthShape
 from kubectl_upgrade.forecast.drains import Drains
 from kubectl_upgrade.forecast.replacement import KUBELET_VOLUMES
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.units import amount
+from kubectl_upgrade.text.units import amount
 from kubectl_upgrade.world import Cluster, Json
 
 # The pods of more nodes than this will not fit on one, so listing them would only waste time.

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 
 from kubectl_upgrade.facts.placement import node_name_manager
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 
 # These fields of containers and kinds of volumes make up most of a pod's size, and the scheduler does not read them.

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, get_args
 
-from kubectl_upgrade.model.text import duration, several, visible
+from kubectl_upgrade.text.formatting import duration, several, visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 

@@ -9,8 +9,8 @@ from dataclasses import replace
 from kubectl_upgrade.facts.admission import read_required_webhooks
 from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.forecast.result import Effect, Forecast
+from kubectl_upgrade.model.cluster.webhooks import Need
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.webhooks import Need
 from kubectl_upgrade.world import Cluster
 
 # Whether the creation of its own pods is fatal does not depend on the scheduler.

@@ -13,8 +13,8 @@ from kubectl_upgrade.forecast.drain_rules import DrainRules, Move
 from kubectl_upgrade.forecast.replacement import registry_needs, replacement, why_not_judged
 from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
-from kubectl_upgrade.model.local_volumes import is_named
-from kubectl_upgrade.model.workloads import JOB
+from kubectl_upgrade.model.cluster.local_volumes import is_named
+from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.workloads import holds
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json

@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from kubectl_upgrade.model.awaited import Awaited
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.text.redaction import redacted
 
 
 class UpgradeError(Exception):

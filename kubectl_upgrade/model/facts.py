@@ -4,9 +4,18 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from kubectl_upgrade.model.apiserver import Admission, Apiserver, ApiUse, ConnectionHold, KubeletAnswer
-from kubectl_upgrade.model.certificates import Certificates, Identity
-from kubectl_upgrade.model.configuration import (
+from kubectl_upgrade.model.cluster.apiserver import Admission, Apiserver, ApiUse, ConnectionHold, KubeletAnswer
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
+from kubectl_upgrade.model.cluster.kept_pods import KeptPod
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, KubeadmConfig, behaves_as
+from kubectl_upgrade.model.cluster.machines import Machines
+from kubectl_upgrade.model.cluster.network import PodNetwork
+from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject, Pdb, TagDigests
+from kubectl_upgrade.model.cluster.placement import Volumes
+from kubectl_upgrade.model.cluster.workloads import ApiWriter, Controllers, RunningImage, SingleReplica
+from kubectl_upgrade.model.host.certificates import Certificates, Identity
+from kubectl_upgrade.model.host.configuration import (
     ComponentFlags,
     ConfiguredPaths,
     Difference,
@@ -14,27 +23,18 @@ from kubectl_upgrade.model.configuration import (
     Rendered,
     Settings,
 )
-from kubectl_upgrade.model.containerd import Containerd
-from kubectl_upgrade.model.download_index import VerifiedDownloads
-from kubectl_upgrade.model.endpoint import EndpointSeen
-from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdService, etcd_version
-from kubectl_upgrade.model.health import Health, LogLine
-from kubectl_upgrade.model.inventory import ReplacedObjects
-from kubectl_upgrade.model.kept_pods import KeptPod
-from kubectl_upgrade.model.kubeadm_config import AddOns, KubeadmConfig, behaves_as
-from kubectl_upgrade.model.kubelet_config import KubeletConfig
-from kubectl_upgrade.model.machines import Machines
+from kubectl_upgrade.model.host.containerd import Containerd
+from kubectl_upgrade.model.host.download_index import VerifiedDownloads
+from kubectl_upgrade.model.host.health import Health, LogLine
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.host.packages import ImageSeen, Offers, Packages, PodImage, Updates
+from kubectl_upgrade.model.host.system import Boot, Host, Reboot, System
+from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
-from kubectl_upgrade.model.network import PodNetwork
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject, Pdb, TagDigests
-from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages, PodImage, Updates
-from kubectl_upgrade.model.placement import Volumes
-from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
-from kubectl_upgrade.model.system import Boot, Host, Reboot, System
-from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.plan.inventory import ReplacedObjects
+from kubectl_upgrade.model.run.node_records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
 from kubectl_upgrade.model.versions import Version, image_version, package_version
-from kubectl_upgrade.model.workloads import ApiWriter, Controllers, RunningImage, SingleReplica
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

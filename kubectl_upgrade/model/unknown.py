@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.text.redaction import redacted
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache, total_ordering
 
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _TEXT = re.compile(
     r"v?(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})\.(0|[1-9]\d{0,3})(?:-([0-9A-Za-z.-]{1,64}))?(?:\+[0-9A-Za-z.-]{1,64})?"

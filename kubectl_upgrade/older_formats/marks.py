@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from kubectl_upgrade.model.etcd import EtcdPin
+from kubectl_upgrade.model.cluster.etcd import EtcdPin
 
 # On the ConfigMap kubeadm-config, set by the retired step pin-etcd in the same patch as etcd.local.imageTag. Value: the
 # run ID, the tag that the run set, and the tag before.

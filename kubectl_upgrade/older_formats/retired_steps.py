@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Literal, NamedTuple
 
-from kubectl_upgrade.model.types import EtcdTag, Pattern, Size
+from kubectl_upgrade.model.plan.types import EtcdTag, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 
 _RESOURCE = Pattern(

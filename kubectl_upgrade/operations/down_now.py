@@ -8,9 +8,9 @@ from math import inf
 
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.model.downtime import Span
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run.downtime import Span
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.readiness import Readiness

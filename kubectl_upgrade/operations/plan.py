@@ -10,6 +10,7 @@ from kubectl_upgrade.checks.air_gap import downloads_directory
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.external_etcd import snapshot_images
 from kubectl_upgrade.checks.single_replicas import drained_single_replicas
+from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
@@ -30,12 +31,10 @@ from kubectl_upgrade.facts.hosts.packages import (
 )
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pod_images import read_pod_images, read_tag_digests
-from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError, UsageError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.logins import control_plane_login_error
-from kubectl_upgrade.model.records import Backup
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.host.download_index import VerifiedDownloads
+from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.planned_restarts import MakePlan, with_planned_restarts
@@ -60,6 +59,7 @@ from kubectl_upgrade.planner.recordable import require_recordable
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
 from kubectl_upgrade.rules import needed_images, rules_between
 from kubectl_upgrade.steps.hooks import MOMENTS
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.workloads.running_images import read_running_images
 from kubectl_upgrade.workloads.single_replicas import read_single_replicas
 from kubectl_upgrade.world import World

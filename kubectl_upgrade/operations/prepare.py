@@ -30,9 +30,9 @@ from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
-from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.records import RepairCopy
+from kubectl_upgrade.model.run.node_records import RepairCopy
 from kubectl_upgrade.operations.stored_backups import FoundBackups, StoredBackup
 
 _DAY = 86400

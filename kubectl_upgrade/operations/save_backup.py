@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
+from kubectl_upgrade.decisions.failed_logins import FailedLogin
 from kubectl_upgrade.engine.handlers.backups import download_backup
 from kubectl_upgrade.engine.remote.actions import WorkEndedError
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
@@ -18,11 +19,10 @@ from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StepError, StoppedError, UpgradeError
-from kubectl_upgrade.model.logins import FailedLogin
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run

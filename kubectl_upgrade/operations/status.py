@@ -18,12 +18,12 @@ from kubectl_upgrade.facts.kubeadm_config import PATH, emulation
 from kubectl_upgrade.facts.nodes import read_node, read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.cluster.kubeadm_config import LONGEST_EMULATION
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
-from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, NAMESPACE, REPAIR_RUN_SUFFIX, RUN_LABEL
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
+from kubectl_upgrade.model.run.node_records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.operations.down_now import DownNow, DownWorkloads

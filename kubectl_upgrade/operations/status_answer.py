@@ -7,10 +7,10 @@ from functools import lru_cache
 from shlex import quote
 from typing import Literal
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, PlanError
 from kubectl_upgrade.model.names import PLAN_REPAIR, PROBE_PATH, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.planfile.plan import Plan

@@ -14,7 +14,7 @@ from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.records import Backup, RepairCopy
+from kubectl_upgrade.model.run.node_records import Backup, RepairCopy
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.operations.standalone_actions import open_node, release_node, require_no_run

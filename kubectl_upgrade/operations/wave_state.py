@@ -10,11 +10,11 @@ from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import NAMESPACE, PREPARE_RUN_ID
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import left_behind, rolled_out
 from kubectl_upgrade.steps.targets import machine

@@ -4,14 +4,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass, fields
 
 from kubectl_upgrade.documents.codec import camel
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.etcd import Etcd
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
-from kubectl_upgrade.model.inventory import ControlPlane, ReplacedObjects, ReviewedConfiguration
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.plan.inventory import ControlPlane, ReplacedObjects, ReviewedConfiguration
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.expected import (

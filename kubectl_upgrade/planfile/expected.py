@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan

@@ -11,7 +11,7 @@ from typing import Annotated, Any
 from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.types import NodeName, Size
+from kubectl_upgrade.model.plan.types import NodeName, Size
 from kubectl_upgrade.planfile.plan import PreflightEntry
 
 # of all findings, counted once for each node: a small file must not expand to fill the memory

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.kept_pods import KubeletRestart, KubeletRestarts
-from kubectl_upgrade.model.nodes import needs_drain
+from kubectl_upgrade.model.cluster.kept_pods import KubeletRestart, KubeletRestarts
+from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of

@@ -4,10 +4,9 @@ from collections import Counter
 from collections.abc import Iterator
 from datetime import date
 
-from kubectl_upgrade.model.endpoint import host_and_port
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.pool_overview import drain_timeouts, pool_rows, window_row
 from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop, upgraded_undrained
@@ -21,6 +20,7 @@ from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode, Renewal
 from kubectl_upgrade.steps.traits import restarts_machine, restarts_static_pods
+from kubectl_upgrade.text.formatting import several, some_of
 
 
 def title(plan: Plan) -> str:

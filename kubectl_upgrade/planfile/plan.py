@@ -10,7 +10,9 @@ from typing import Annotated, Any, Literal
 from kubectl_upgrade.checks import CHECKS, Result
 from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.problem import Problem, Where
-from kubectl_upgrade.model.inventory import (
+from kubectl_upgrade.model.cluster.local_volumes import Consent
+from kubectl_upgrade.model.names import DRAIN
+from kubectl_upgrade.model.plan.inventory import (
     ClusterConfiguration,
     ControlPlane,
     Pool,
@@ -18,10 +20,8 @@ from kubectl_upgrade.model.inventory import (
     ReviewedConfiguration,
     nodes_of,
 )
-from kubectl_upgrade.model.local_volumes import Consent
-from kubectl_upgrade.model.names import DRAIN
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.model.types import (
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.plan.types import (
     Date,
     DeploymentName,
     KubeadmError,
@@ -38,8 +38,8 @@ from kubectl_upgrade.model.types import (
     Uid,
     WorkloadName,
 )
+from kubectl_upgrade.model.plan.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN, Window
 from kubectl_upgrade.older_formats.plan_v1 import Conversion
 from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS

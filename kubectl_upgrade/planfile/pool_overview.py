@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kubectl_upgrade.model.text import duration, several, some_of
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.targets import nodes_at_once, stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Target, Worker
+from kubectl_upgrade.text.formatting import duration, several, some_of
 
 
 def pool_rows(plan: Plan) -> dict[str, str]:

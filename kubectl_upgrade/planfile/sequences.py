@@ -6,7 +6,7 @@ Between two of them, the control planes have one version and one configuration, 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN
+from kubectl_upgrade.model.plan.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.etcd import BackupEtcd

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubectl_upgrade.model.inventory import Pool
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
+from kubectl_upgrade.model.plan.inventory import Pool
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, Target, WholeCluster, Worker

@@ -13,7 +13,7 @@ from kubectl_upgrade.documents.packing import pack, unpack, word_after
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
 from kubectl_upgrade.documents.yaml_writer import write_yaml
-from kubectl_upgrade.model.types import Pattern
+from kubectl_upgrade.model.plan.types import Pattern
 from kubectl_upgrade.planfile.checksums import checksum, entries_of
 from kubectl_upgrade.planfile.plan import Plan
 

@@ -4,9 +4,8 @@ from collections.abc import Iterable, Iterator
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
-from kubectl_upgrade.model.inventory import ControlPlane, Pool
-from kubectl_upgrade.model.planned_machines import MachineDeployment
-from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.planfile.findings import group_findings
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
@@ -25,6 +24,7 @@ from kubectl_upgrade.steps.renewal import Renewal
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import upgrades_in_one_restart
 from kubectl_upgrade.steps.waits import WaitControlPlane
+from kubectl_upgrade.text.formatting import some_of, visible
 
 _USAGE = """\
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.

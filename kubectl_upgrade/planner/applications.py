@@ -6,12 +6,12 @@ from dataclasses import replace
 from kubectl_upgrade.checks.local_data import local_data_of
 from kubectl_upgrade.checks.outages import Outages, expected_outages
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import Applications, ExpectedLosses, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.local_data import Loss, names_of
 
 _MOST_WORKLOADS = 1000

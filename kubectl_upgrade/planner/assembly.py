@@ -4,10 +4,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult
+from kubectl_upgrade.decisions.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane, Pool
-from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint, one_restart_obstacle
-from kubectl_upgrade.model.text import natural_sort_key, visible
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane, Pool
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.findings import equal_ones_together
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PoolSelector, PreflightEntry
@@ -21,6 +20,7 @@ from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
 from kubectl_upgrade.planner.undrained import scoped_waivers, undrained_nodes
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import natural_sort_key, visible
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 

@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal, Self
 
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode, kubelets_of
-from kubectl_upgrade.model.kept_settings import Names
-from kubectl_upgrade.model.nodes import needs_drain
+from kubectl_upgrade.decisions.kept_settings import Names
+from kubectl_upgrade.decisions.wait_limit import DRAIN_SECONDS
+from kubectl_upgrade.model.cluster.nodes import needs_drain
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, PoolNode, kubelets_of
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.wait_limit import DRAIN_SECONDS
 from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.label_pools import limits_of
 from kubectl_upgrade.planner.options import LabelPool, PoolOptions, drain_cap_seconds

@@ -10,10 +10,10 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.stored_data import storage_settings
+from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS
+from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor, kubelet_restarts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets, stages_of, upgraded_undrained

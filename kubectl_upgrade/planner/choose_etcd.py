@@ -1,9 +1,9 @@
 """Chooses a newer patch release of the running etcd, which members get first if they are too old for the upgrade."""
 
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.host.packages import ImageSeen, UnavailableImage
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.packages import ImageSeen, UnavailableImage
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.rules import etcd_after, etcd_repository, rules_between

@@ -7,17 +7,17 @@ from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.checks.machines import managed_control_plane
 from kubectl_upgrade.checks.packages import os_supported
 from kubectl_upgrade.checks.versions import too_old
-from kubectl_upgrade.model.download_index import IN_AN_AIR_GAP
+from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.logins import control_plane_login_error
+from kubectl_upgrade.model.host.download_index import IN_AN_AIR_GAP
+from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version, image_version
 from kubectl_upgrade.planner.make_plan import minors_to_choose
 from kubectl_upgrade.rules import known_defect, known_minors, rules_for
+from kubectl_upgrade.text.formatting import some_of, visible
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 from kubectl_upgrade.checks.containerd import containerd_nodes
-from kubectl_upgrade.model.containerd import Containerd, ContainerdRelease, containerd_version
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Reboot
+from kubectl_upgrade.model.host.containerd import Containerd, ContainerdRelease, containerd_version
+from kubectl_upgrade.model.host.system import Reboot
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.planner.workers import left_out_of

@@ -11,10 +11,9 @@ from collections.abc import Iterator
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
 
-from kubectl_upgrade.model.containerd import ContainerdRelease
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import are_upgraded
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
+from kubectl_upgrade.model.plan.inventory import are_upgraded
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
@@ -45,6 +44,7 @@ from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.renewal import ReconfigureNode
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.text.formatting import some_of
 
 _DEFAULTS = Options()
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.packages import ImageSeen, Offers, Packages
+from kubectl_upgrade.model.host.download_index import VerifiedDownloads
+from kubectl_upgrade.model.host.packages import ImageSeen, Offers, Packages
 from kubectl_upgrade.package_families import FAMILIES
 
 

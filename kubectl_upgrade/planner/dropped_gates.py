@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 
 from kubectl_upgrade.checks.places import in_config_maps, is_rewritten_on_node, on_nodes
-from kubectl_upgrade.model.configuration import ComponentFlags
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.rules.gates import droppable_gates

@@ -8,11 +8,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATION_SINCE
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
-from kubectl_upgrade.model.kubeadm_config import EMULATION_SINCE
-from kubectl_upgrade.model.planned_machines import needs_rollout
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, kubelets_of
+from kubectl_upgrade.model.plan.planned_machines import needs_rollout
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop

@@ -4,22 +4,22 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from kubectl_upgrade.decisions.virtual_ip import holders
+from kubectl_upgrade.model.cluster.etcd import Etcd
+from kubectl_upgrade.model.cluster.machines import DeploymentObject
+from kubectl_upgrade.model.cluster.nodes import NodeObject, by_zone
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import Facts, Kubeadm, ManifestFiles
-from kubectl_upgrade.model.inventory import ComponentVersions, ControlPlane, Manifests, Pool, PoolNode
-from kubectl_upgrade.model.machines import DeploymentObject
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.nodes import NodeObject, by_zone
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.model.system import Host
-from kubectl_upgrade.model.text import natural_sort_key
+from kubectl_upgrade.model.plan.inventory import ComponentVersions, ControlPlane, Manifests, Pool, PoolNode
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planner.label_pools import members_of
 from kubectl_upgrade.planner.options import LabelPool
+from kubectl_upgrade.text.formatting import natural_sort_key
 
 type _Groups = dict[tuple[Version, Version, Version, str, str, bool, bool], list[NodeObject]]
 

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.model.endpoint import host_and_port
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane, Pool
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned_steps

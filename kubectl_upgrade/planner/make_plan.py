@@ -6,11 +6,11 @@ from dataclasses import replace
 from kubectl_upgrade.checks import CheckResult, blockers
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
 from kubectl_upgrade.checks.stored_data import storage_settings
-from kubectl_upgrade.model.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
+from kubectl_upgrade.decisions.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
+from kubectl_upgrade.decisions.kept_settings import settings_to_keep
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import ReplacedObjects, ReviewedConfiguration, are_upgraded
-from kubectl_upgrade.model.kept_settings import settings_to_keep
+from kubectl_upgrade.model.plan.inventory import ReplacedObjects, ReviewedConfiguration, are_upgraded
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan

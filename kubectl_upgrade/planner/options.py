@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
-from kubectl_upgrade.model.containerd import ContainerdRelease
+from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS
-from kubectl_upgrade.model.window import Window
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Waiver

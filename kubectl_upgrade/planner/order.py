@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, kubelets_of
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.base_order import BaseOrder, only_if, with_node_marks

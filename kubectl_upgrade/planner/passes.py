@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import targets_of_hop
 from kubectl_upgrade.planner.clean_up import with_clean_up

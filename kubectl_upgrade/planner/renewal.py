@@ -4,16 +4,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.model.configuration import Difference
-from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import ControlPlane, NewManifests, Pool
-from kubectl_upgrade.model.reconfiguration import (
+from kubectl_upgrade.decisions.reconfiguration import (
     new_add_ons,
     new_manifests,
     new_names,
     new_settings,
     rendered_control_planes,
 )
+from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.host.configuration import Difference
+from kubectl_upgrade.model.plan.inventory import ControlPlane, NewManifests, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.base_order import BaseOrder, at_once, only_if, with_node_marks

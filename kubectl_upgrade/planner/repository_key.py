@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks.base import systems
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Offers
+from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.planfile.plan import Hop, planned_steps
 from kubectl_upgrade.planner.base_order import on_all_nodes
 from kubectl_upgrade.steps.binaries import FetchPackages

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import groupby
 
-from kubectl_upgrade.model.inventory import Pool
+from kubectl_upgrade.model.plan.inventory import Pool
 from kubectl_upgrade.planfile.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.planner.base_order import BaseOrder

@@ -4,17 +4,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks import CheckResult, blockers
+from kubectl_upgrade.decisions.kept_settings import settings_to_keep
+from kubectl_upgrade.decisions.virtual_ip import holders
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, kubelets_of
-from kubectl_upgrade.model.kept_settings import settings_to_keep
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.nodes import needs_drain
-from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, kubelets_of
+from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.virtual_ip import holders
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.assembly import Basis, assemble_plan, order_of
 from kubectl_upgrade.planner.backups import target_of, with_objects

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 
 type NodeTest = Callable[[NodeObject], bool]
 

@@ -7,10 +7,10 @@ from kubectl_upgrade.checks import CHECKS, CheckResult
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.kubelets import shrinking_nodes
 from kubectl_upgrade.checks.undrained import undrained_hops
+from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.names import DRAIN
-from kubectl_upgrade.model.nodes import needs_drain
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.label_pools import limits_of, members_of

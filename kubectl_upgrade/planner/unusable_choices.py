@@ -9,13 +9,13 @@ from dataclasses import replace
 from datetime import timedelta
 
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.text import duration, several
-from kubectl_upgrade.model.window import DAY_SECONDS, Window, since_midnight
+from kubectl_upgrade.model.plan.window import DAY_SECONDS, Window, since_midnight
 from kubectl_upgrade.planfile.plan import MAX_STAGES, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.sequences import sequence_of, window_seconds_needed
 from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import LabelPool
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import duration, several
 
 # a run checks the cluster and downloads first, so it would miss a window of the minimum length
 _SPARE_SECONDS = 1800

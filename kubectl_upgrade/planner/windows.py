@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Hop
 from kubectl_upgrade.planfile.sequences import sequences
 

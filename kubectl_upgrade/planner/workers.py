@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import Pool
+from kubectl_upgrade.model.plan.inventory import Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import After, PoolTargets, Stage, planned_steps
 from kubectl_upgrade.planner.options import PoolOptions, Selection

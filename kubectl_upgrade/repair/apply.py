@@ -9,11 +9,11 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError, UsageError
-from kubectl_upgrade.model.journal_entry import last_event
 from kubectl_upgrade.model.names import PLAN_REPAIR, REPAIR_RUN_SUFFIX
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import last_event
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from fnmatch import fnmatch
 
 from kubectl_upgrade.checks import Result
-from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.findings import finding, timestamp
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.plan import EtcdRepair, Restore
 from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.text.formatting import duration, some_of
 
 _MIB = 1 << 20
 # etcd cannot start without space for its next log file, which has 64 MB

@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.repair import blockers, node_causes
@@ -27,6 +26,7 @@ from kubectl_upgrade.repair.plan import (
     is_node_address,
 )
 from kubectl_upgrade.repair.survey import Absent, Survey
+from kubectl_upgrade.text.formatting import some_of, visible
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.planfile.plan import PreflightEntry
@@ -14,6 +13,7 @@ from kubectl_upgrade.repair.member_findings import cut_off_from, down_with_its_d
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.plan import MEMBERS, DataCopy, EtcdRepair, Restore
 from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.text.formatting import several, some_of
 
 # A member that is further behind than this many revisions had stopped before the outage. It is never a fallback for a
 # damaged copy, because that would lose more than the review says.

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 
 _ALARMS = {1: "NOSPACE", 2: "CORRUPT"}
 

@@ -7,12 +7,12 @@ from hashlib import sha256
 from urllib.parse import urlsplit
 
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
-from kubectl_upgrade.model.parse_errors import parse_failure
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.repair.apply import stored_plan
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.plan import RepairPlan, is_node_address, state_key
 from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions, read
 from kubectl_upgrade.world.state import DirectoryState, default_root

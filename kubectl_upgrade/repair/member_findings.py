@@ -5,13 +5,13 @@ from dataclasses import replace
 from urllib.parse import urlsplit
 
 from kubectl_upgrade.causes.known import KILL_API_SERVER
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.etcd_state import Etcd
 from kubectl_upgrade.repair.findings import finding, timestamp
 from kubectl_upgrade.repair.node_causes import why_etcd_is_down
 from kubectl_upgrade.repair.node_state import NodeState
 from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.text.formatting import some_of
 
 
 def proven_loss(node: NodeState, member: Etcd) -> str:

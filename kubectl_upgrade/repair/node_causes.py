@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.checks import Result
-from kubectl_upgrade.model.health import Health, Link
-from kubectl_upgrade.model.lost_nodes import DELETE_NODE
+from kubectl_upgrade.model.host.health import Health, Link
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.repair.findings import Check, finding

@@ -11,11 +11,11 @@ from kubectl_upgrade.facts.hosts.health import health
 from kubectl_upgrade.facts.hosts.lines import Lines, read
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.hosts.runs import backups, run
-from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.health import Health
-from kubectl_upgrade.model.records import Backup
-from kubectl_upgrade.model.types import NodeName
+from kubectl_upgrade.model.host.certificates import Certificates
+from kubectl_upgrade.model.host.health import Health
+from kubectl_upgrade.model.plan.types import NodeName
+from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.repair.etcd_state import Data, Etcd, etcd, parse_data

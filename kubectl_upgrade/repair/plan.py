@@ -6,7 +6,7 @@ from typing import Annotated, ClassVar, Literal
 from uuid import UUID
 
 from kubectl_upgrade.model.names import REPAIR_API_VERSION
-from kubectl_upgrade.model.types import VERSION, Address, NodeName, OneOf, Pattern, Range, Sha256, Size, Slug, Text
+from kubectl_upgrade.model.plan.types import VERSION, Address, NodeName, OneOf, Pattern, Range, Sha256, Size, Slug, Text
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import REPAIR_KIND, BaseWaiver, PreflightEntry
 from kubectl_upgrade.world import Machine

@@ -25,11 +25,11 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
 from kubectl_upgrade.facts.hosts import runs
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.records import NOTHING_RAN, RunRecord, UnitRecord
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.node_records import NOTHING_RAN, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan

@@ -8,10 +8,10 @@ from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.remote.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.run_state.events import StageBegins, StepEnds, TargetBegins, TargetEnds
 from kubectl_upgrade.engine.run_state.retry import run_limited
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.repair.drift import require_no_quorum
 from kubectl_upgrade.repair.kubelet_certificates import KubeletCertificates

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.repair.plan import MEMBERS, RepairPlan
+from kubectl_upgrade.text.formatting import several, some_of
 
 
 def repairs(plan: RepairPlan) -> Iterator[str]:

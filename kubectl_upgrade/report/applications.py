@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.model.downtime import DOWN, DownWorkload
-from kubectl_upgrade.model.text import duration, natural_sort_key, some_of, visible
+from kubectl_upgrade.model.run.downtime import DOWN, DownWorkload
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import duration, natural_sort_key, some_of, visible
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import JournalState

@@ -10,7 +10,6 @@ from xml.etree.ElementTree import Element
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
-from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.availability import longest_gap, not_measured
 from kubectl_upgrade.report.differences import ABOUT, notes, title
 from kubectl_upgrade.report.elements import document, tag
@@ -38,6 +37,7 @@ from kubectl_upgrade.report.run_summary import (
 )
 from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
 from kubectl_upgrade.report.times import TIMES_TITLE, NodeTimes
+from kubectl_upgrade.text.formatting import duration, several
 
 _DETAILED_TARGETS = 200
 _NOT_ENDED = " shows whether this run is still in progress. If it is not, run apply again to continue where it stopped."

@@ -4,9 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
-from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.differences import ABOUT, notes, title
-from kubectl_upgrade.report.markdown import block, collapsible_block, escape_markdown, table
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.run_report import RunReport
 from kubectl_upgrade.report.run_summary import (
@@ -26,6 +24,8 @@ from kubectl_upgrade.report.run_summary import (
     record_lines,
 )
 from kubectl_upgrade.report.times import TIMES_TITLE
+from kubectl_upgrade.text.formatting import duration, several
+from kubectl_upgrade.text.markdown import block, collapsible_block, escape_markdown, table
 
 
 def markdown_of(report: RunReport) -> str:

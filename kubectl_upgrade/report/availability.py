@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Unmeasured
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.text.formatting import duration
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,11 +5,11 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from kubectl_upgrade.engine.handlers.inspections import INSPECTED_STEPS
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.text import natural_sort_key, some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.repair.steps import RENEWING_STEPS
 from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 
 _CONTROL_PLANE_STEPS = frozenset(name for name, step in STEPS.items() if issubclass(step, INSPECTED_STEPS))
 _LISTED_NODES = 10

@@ -5,9 +5,9 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode, fields_of
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 
 # an entry of a list is identified by the first of these keys that it has

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.differences.summary import Differences, Document
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 
 ABOUT = "The trials rendered these changes before the upgrade. Values that may be secret appear as ***."
 _NEVER_SHOWN = (

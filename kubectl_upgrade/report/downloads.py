@@ -4,10 +4,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from kubectl_upgrade.model.download_index import DEPENDENCIES, KUBERNETES_BINARIES
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.inventory import ControlPlane, kubelets_of
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.host.download_index import DEPENDENCIES, KUBERNETES_BINARIES
 from kubectl_upgrade.model.names import OFFICIAL_BINARIES_URL, OFFICIAL_CONTAINERD_URL
+from kubectl_upgrade.model.plan.inventory import ControlPlane, kubelets_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.plan import Hop, Plan

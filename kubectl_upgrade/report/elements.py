@@ -2,7 +2,7 @@
 
 from xml.etree.ElementTree import Element, tostring
 
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
 
 type Child = Element | str | None
 

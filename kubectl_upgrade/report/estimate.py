@@ -6,10 +6,9 @@ from statistics import fmean
 
 from kubectl_upgrade.engine.run_state.events import Estimate
 from kubectl_upgrade.facts.pace import Pace
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.journal_entry import decode_entries
-from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import decode_entries
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
@@ -25,6 +24,7 @@ from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.world import Json
 
 # what each GiB adds to a step that copies etcd's data, or starts etcd and an API server with it

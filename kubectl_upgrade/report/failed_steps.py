@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kubectl_upgrade.engine.remote.actions import unit_stem
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.journal_entry import decode_entries
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import decode_entries
 from kubectl_upgrade.planfile.ids import StepId
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world.stored_runs import StoredRun
 
 # how the error of an action or a hook introduces the end of its output

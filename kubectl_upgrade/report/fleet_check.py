@@ -6,14 +6,14 @@ from datetime import UTC, date, datetime
 from typing import Literal, NamedTuple
 
 from kubectl_upgrade.checks import CheckResult, blockers
-from kubectl_upgrade.model.certificates import Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.text import natural_sort_key, visible
+from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.plan import CheckedUpgrade
 from kubectl_upgrade.planner.backups import backups_of
 from kubectl_upgrade.rules import known_minors, rules_for
+from kubectl_upgrade.text.formatting import natural_sort_key, visible
 
 type State = Literal["ready", "blocked", "incomplete", "unreachable", "invalid"]
 

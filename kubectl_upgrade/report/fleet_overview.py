@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
 from kubectl_upgrade.report.plan_warnings.base import KINDS
 from kubectl_upgrade.report.review import Review
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 _NAMED = 100
 # blockers and waived findings have their own warnings, and notes can wait for the review of their group

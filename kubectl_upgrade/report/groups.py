@@ -13,14 +13,14 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.model.endpoint import host_and_port
-from kubectl_upgrade.model.inventory import ControlPlane, PoolNode
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
+from kubectl_upgrade.model.plan.inventory import ControlPlane, PoolNode
 from kubectl_upgrade.planfile.edits import find_edits
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.sizes import remove_size
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Json
 
 IGNORED = "the number of workers, names, addresses, UIDs, host keys and the hashes of existing files and objects"

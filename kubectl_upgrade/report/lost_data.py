@@ -3,12 +3,12 @@
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.history import JournalState, non_disruptive_stages
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.lost_data import LostData
-from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.lost_data import LostData
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import some_of, visible
 
 LOST_DATA = "Lost local data"
 # `sha256:` and the 12 digits that container tools print

@@ -4,9 +4,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, awaiting_deletion, stages_of
@@ -20,6 +19,7 @@ from kubectl_upgrade.steps.renewal import ReconfigureNode
 from kubectl_upgrade.steps.rollback import RestoreObjects
 from kubectl_upgrade.steps.targets import Target, WholeCluster, Worker
 from kubectl_upgrade.steps.waits import WaitAddOns
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 CERTIFICATES = "Certificates"
 DRAINED = "Drained"

@@ -5,11 +5,11 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubectl_upgrade.engine.effects import effects_of_engine
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.effects import StepEffects, effects_of, on_node
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.effects import Effect
 from kubectl_upgrade.steps.targets import Target, WholeCluster
+from kubectl_upgrade.text.formatting import some_of
 
 LEGEND = "`*` is any text, `{a,b}` is any of these, and `[word]` is optional."
 _ENGINE = "every run"

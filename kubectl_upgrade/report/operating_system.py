@@ -1,8 +1,8 @@
 """The section of a report about the nodes' operating systems: updated packages, kernels and reboots."""
 
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
-from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.report.run_report import RunReport, TargetReport
+from kubectl_upgrade.text.formatting import duration, some_of
 
 NODE_COLUMNS = ("node", "kernel", "downtime", "left to do")
 PACKAGE_COLUMNS = ("package", "from", "to")

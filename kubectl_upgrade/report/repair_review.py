@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
-from kubectl_upgrade.model.text import duration, some_of
 from kubectl_upgrade.planfile.plan import PreflightEntry, digest
 from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairPlan, Restore
 from kubectl_upgrade.repair.steps import STEPS, Call, action_of
@@ -12,6 +11,7 @@ from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.stage_details import StageReview, StepDetail
+from kubectl_upgrade.text.formatting import duration, some_of
 
 _TARGETS = {"source": "the node with the newest intact copy", "others": "the other control plane nodes"}
 

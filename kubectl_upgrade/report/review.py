@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.edits import Edits, find_edits
 from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
@@ -14,6 +13,7 @@ from kubectl_upgrade.report.estimate import estimate
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.outdated_findings import missing_step
+from kubectl_upgrade.text.formatting import several, some_of
 
 DEPARTURES = "Differences from the default plan"
 FINDINGS = "Findings of the checks"

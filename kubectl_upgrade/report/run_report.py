@@ -13,12 +13,11 @@ from kubectl_upgrade.engine.handlers.trials import recorded_comparisons
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.downtime import DownWorkload
-from kubectl_upgrade.model.excuse import Excuse
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.journal_entry import decode_entries, events_of, last_event
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.downtime import DownWorkload
+from kubectl_upgrade.model.run.excuse import Excuse
+from kubectl_upgrade.model.run.journal_entry import decode_entries, events_of, last_event
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import last_changes, stage_targets, stages_of
@@ -37,6 +36,7 @@ from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target, Worker
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import Json
 
 type Role = Literal["control plane", "worker", "cluster"]
@@ -101,7 +101,7 @@ class TargetReport:
     works: list[Work] = field(default_factory=list)
     soaks: list[Work] = field(default_factory=list)
     told: list[str] = field(default_factory=list)
-    """lines that its steps recorded, most of them with a tag of model/tagged_lines.py"""
+    """lines that its steps recorded, most of them with a tag of model/run/tagged_lines.py"""
 
 
 @dataclass(slots=True, kw_only=True)

@@ -3,10 +3,9 @@
 from collections.abc import Iterator
 from datetime import datetime
 
+from kubectl_upgrade.decisions.unmanaged_components import unmanaged_components
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
-from kubectl_upgrade.model.downtime import DOWN
-from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.model.unmanaged import unmanaged_components
+from kubectl_upgrade.model.run.downtime import DOWN
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
@@ -18,6 +17,7 @@ from kubectl_upgrade.report.made_changes import CERTIFICATES, SUBJECTS
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 from kubectl_upgrade.report.times import TIME_COLUMNS, NodeTimes
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import some_of
 
 CHANGES_TITLE, IMPACT_TITLE = "What was changed", "Outages and data loss"
 NODE_TIME_COLUMNS = (TIME_COLUMNS[0], "result", *TIME_COLUMNS[1:])

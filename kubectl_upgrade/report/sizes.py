@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from kubectl_upgrade.checks.grouping import of_any_node
-from kubectl_upgrade.model.text import natural_sort_key, some_of
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.base_order import add_ons_seconds, at_once
 from kubectl_upgrade.planner.default_plan import node_count
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.waits import WaitAddOns
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 from kubectl_upgrade.world import Json
 
 # no text in a plan may contain a control character, so none can pass for these

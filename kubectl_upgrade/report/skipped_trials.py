@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.text.formatting import some_of, visible
+from kubectl_upgrade.text.redaction import redacted
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

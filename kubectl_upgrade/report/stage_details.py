@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
-from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
@@ -13,6 +12,7 @@ from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.targets import Target, WholeCluster
+from kubectl_upgrade.text.formatting import duration
 
 
 class StepDetail(NamedTuple):

@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from xml.etree.ElementTree import Element
 
-from kubectl_upgrade.model.text import duration, several
 from kubectl_upgrade.report.availability import longest_gap
 from kubectl_upgrade.report.elements import tag
 from kubectl_upgrade.report.run_report import RunReport, TargetReport, Work
 from kubectl_upgrade.report.run_summary import UNFOLDED_NODES, format_time, total_time
 from kubectl_upgrade.report.times import kind_of
+from kubectl_upgrade.text.formatting import duration, several
 
 LEGEND = (
     ("prepare", "download and back up"),

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.model.comparison import ALL_HEALTHY, Comparison, Problem
-from kubectl_upgrade.model.excuse import Excuse, Kind
-from kubectl_upgrade.model.text import several, some_of, visible
+from kubectl_upgrade.model.run.comparison import ALL_HEALTHY, Comparison, Problem
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
+from kubectl_upgrade.text.formatting import several, some_of, visible
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.model import journal_event
+    from kubectl_upgrade.model.run import journal_event
     from kubectl_upgrade.report.skipped_trials import SkippedTrial
 
 _NAMED = 4

@@ -7,9 +7,9 @@ from importlib import resources
 from kubectl_upgrade.documents.codec import decoder
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.rule_types import BadPatch, Hazard, ImagesRule, KubeletConversion, Note, Rules
 

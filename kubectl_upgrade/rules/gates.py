@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.rule_types import RemovedGate

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.rule_types import ReplacedFlag

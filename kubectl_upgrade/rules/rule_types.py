@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Annotated, Literal
 
-from kubectl_upgrade.model.kept_pods import PodTrait
-from kubectl_upgrade.model.kubeadm_config import SECTIONS
-from kubectl_upgrade.model.types import Date, EtcdTag, OneOf, Pattern, Size
+from kubectl_upgrade.model.cluster.kept_pods import PodTrait
+from kubectl_upgrade.model.cluster.kubeadm_config import SECTIONS
+from kubectl_upgrade.model.plan.types import Date, EtcdTag, OneOf, Pattern, Size
 from kubectl_upgrade.model.versions import Version
 
 # a list that is omitted if it would be empty

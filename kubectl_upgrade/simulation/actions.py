@@ -10,9 +10,9 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache
 
 from kubectl_upgrade.facts.hosts import RECORDED
-from kubectl_upgrade.model.ended_work import ENDED_ON_REQUEST
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.ended_work import ENDED_ON_REQUEST
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.node import bundle
 from kubectl_upgrade.simulation import (

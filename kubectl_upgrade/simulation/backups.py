@@ -3,7 +3,7 @@
 import asyncio
 from hashlib import sha256
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.simulation import rollback
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.helper import Unit

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_line
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, SECTIONS, emulated_line
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.releases import release
 from kubectl_upgrade.world import Json

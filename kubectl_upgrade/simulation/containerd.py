@@ -1,7 +1,7 @@
 """A node's containerd, which is a package. The trial always passes, because no configuration is modeled."""
 
-from kubectl_upgrade.model.containerd import containerd_version
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.host.containerd import containerd_version
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node

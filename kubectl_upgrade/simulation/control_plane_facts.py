@@ -4,7 +4,7 @@ import json
 from base64 import b64encode
 from collections.abc import Sequence
 
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.cluster import ModelCluster

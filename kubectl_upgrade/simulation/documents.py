@@ -4,7 +4,7 @@ import json
 from base64 import b64encode
 from dataclasses import replace
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.action import Action

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from kubectl_upgrade.model.download_index import DownloadedFile, DownloadIndex, VerifiedDownloads
+from kubectl_upgrade.model.host.download_index import DownloadedFile, DownloadIndex, VerifiedDownloads
 
 
 class SimulatedDownloads:

@@ -6,8 +6,8 @@ from base64 import b64encode
 from collections.abc import Callable, Sequence
 from functools import cache
 
-from kubectl_upgrade.model.endpoint import host_and_port
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.simulation import containerd, control_plane_facts, identity, objects, packages, try_pod
 from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -7,10 +7,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
-from kubectl_upgrade.model.ended_work import DISPOSABLE_ACTIONS
 from kubectl_upgrade.model.errors import LockedError, NodeBusyError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID, REPAIR_RUN_SUFFIX
-from kubectl_upgrade.model.read_proof import without_proof
+from kubectl_upgrade.model.run.ended_work import DISPOSABLE_ACTIONS
+from kubectl_upgrade.model.run.read_proof import without_proof
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.world import Fence, UnitStatus
 

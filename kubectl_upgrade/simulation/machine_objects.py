@@ -3,8 +3,8 @@
 import json
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.machines import MACHINE_CONTROLLER
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.cluster.machines import MACHINE_CONTROLLER
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.api_paths import CONTROL_PLANE_API
 from kubectl_upgrade.simulation.store import copy_json

@@ -7,9 +7,9 @@ from ipaddress import ip_address
 from math import inf
 
 from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.model.cluster.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.machines import MACHINE_CONTROLLER
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity, machine_objects
 from kubectl_upgrade.simulation.api_paths import (

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.quorum import require_quorum
 from kubectl_upgrade.simulation.restarts import reboot

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from functools import cache
 
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, emulated_value
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.simulation.configuration import Configuration
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.world import Json

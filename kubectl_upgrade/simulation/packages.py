@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.packaged_units import files_of
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.host.packaged_units import files_of
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from kubectl_upgrade.model.quorum import survives_one_stop
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.decisions.quorum import survives_one_stop
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.simulation.action import REFUSED, Action, ActionFailedError
 
 _RETRY_SECONDS = 15

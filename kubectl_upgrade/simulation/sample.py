@@ -5,7 +5,7 @@ from dataclasses import replace
 from ipaddress import ip_address
 
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation import identity, objects

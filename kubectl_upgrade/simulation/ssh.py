@@ -5,8 +5,8 @@ from contextlib import asynccontextmanager
 from hashlib import sha256
 from pathlib import Path
 
-from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import NodeUnreachableError, StepError
+from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.simulation.actions import model_of, run_unit
 from kubectl_upgrade.simulation.backups import remove_partial_backups

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from kubectl_upgrade.model.errors import LockedError
-from kubectl_upgrade.model.journal_entry import label_of
+from kubectl_upgrade.model.run.journal_entry import label_of
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.world import Json, KnownNodes, KnownRun

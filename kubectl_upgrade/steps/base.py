@@ -5,11 +5,11 @@ from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal, Protocol, dataclass_transform, get_args
 
+from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.journal_event import JournalEvent
-from kubectl_upgrade.model.local_volumes import Consent
-from kubectl_upgrade.model.planned_machines import MachineDeployment
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
+from kubectl_upgrade.model.run.journal_event import JournalEvent
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster

@@ -4,10 +4,10 @@ from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.types import MinorLine, Pattern, Size
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.types import MinorLine, Pattern, Size
+from kubectl_upgrade.model.run.node_records import RunRecord
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step

@@ -1,8 +1,8 @@
 """The step that frees disk space after a hop."""
 
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, only

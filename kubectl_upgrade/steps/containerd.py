@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Annotated
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
-from kubectl_upgrade.model.types import ContainerdVersion, Sha256, Size
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import ContainerdVersion, Sha256, Size
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, only, other, packages
 from kubectl_upgrade.steps.effects.restart import before_stop

@@ -1,8 +1,8 @@
 """Steps that replace a control plane in one restart: its static pods and kubelet change together, or not at all."""
 
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.types import EtcdTag, KubeadmError, MinorLine
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Pinned, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary

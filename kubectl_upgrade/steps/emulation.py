@@ -2,11 +2,11 @@
 
 from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, KubeadmConfig
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.kubeadm_config import EMULATED_VERSION, KubeadmConfig
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, EMULATION_ANNOTATION
-from kubectl_upgrade.model.types import MinorLine
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step

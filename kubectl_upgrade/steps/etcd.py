@@ -2,9 +2,9 @@
 
 from typing import Literal
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.types import EtcdLine, EtcdTag
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import EtcdLine, EtcdTag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.binaries import pull_images_arguments

@@ -7,8 +7,8 @@ from kubectl_upgrade.facts.add_ons import proxy_gates
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import without_feature_gates
 from kubectl_upgrade.facts.kubelet_config import feature_gates
-from kubectl_upgrade.model.configuration import ComponentFlags, gate_setting
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.host.configuration import ComponentFlags, gate_setting
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import StepContext

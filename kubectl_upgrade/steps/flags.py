@@ -6,7 +6,7 @@ from typing import Annotated
 from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import extra_args, with_extra_args
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.types import Pattern, Size
+from kubectl_upgrade.model.plan.types import Pattern, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config

@@ -1,7 +1,7 @@
 """The step that forecasts drains. engine/handlers/forecast.py runs it, because it needs the whole plan."""
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site

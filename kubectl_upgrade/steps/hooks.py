@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import ClassVar, Literal
 
-from kubectl_upgrade.model.types import Seconds, Sha256
+from kubectl_upgrade.model.plan.types import Seconds, Sha256
 from kubectl_upgrade.steps.base import Step, step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.effects import Effects, Site, other

@@ -3,11 +3,11 @@
 from dataclasses import dataclass
 from typing import Annotated
 
+from kubectl_upgrade.decisions.kept_settings import KEPT, KUBELET_FIELD, LOST
 from kubectl_upgrade.model.facts import HostFacts, ManifestFiles
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.kept_settings import KEPT, KUBELET_FIELD, LOST
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.types import KubeadmError, MinorLine, Pattern, Range, Size
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import KubeadmError, MinorLine, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm

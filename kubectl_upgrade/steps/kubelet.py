@@ -9,10 +9,10 @@ means that no kubelet is installed, and `held` in `changes` is the package manag
 
 from typing import Annotated
 
-from kubectl_upgrade.model.endpoint import host_and_port
+from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.types import KubeadmError, OneOf, Size
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary

@@ -8,13 +8,13 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.placement import read_volumes
 from kubectl_upgrade.facts.pods import moving_pod, read_moving_pods
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.data_advice import advice_for
 from kubectl_upgrade.workloads.local_data import LocalData, Loss
 from kubectl_upgrade.world import Json

@@ -4,21 +4,20 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
 
+from kubectl_upgrade.decisions.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
+from kubectl_upgrade.decisions.wait_limit import RECOVERY_CAP_SECONDS, WaitLimit
 from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
-from kubectl_upgrade.model.containerd import containerd_version
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.system import Boot, Reboot
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
-from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.model.types import ContainerdVersion, Seconds
+from kubectl_upgrade.model.host.containerd import containerd_version
+from kubectl_upgrade.model.host.system import Boot, Reboot
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.types import ContainerdVersion, Seconds
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.wait_limit import RECOVERY_CAP_SECONDS, WaitLimit
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, other, packages
@@ -27,6 +26,7 @@ from kubectl_upgrade.steps.effects.restart import before_stop
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.steps.try_pod import TEST_POD
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 
 Take = Literal["security", "all"]

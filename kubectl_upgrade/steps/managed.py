@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 
 from kubectl_upgrade.facts.machines.objects import spec_version
-from kubectl_upgrade.model.planned_machines import MachineDeployment
-from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
+from kubectl_upgrade.model.plan.types import Seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import Step, StepContext, step

@@ -6,7 +6,7 @@ from kubectl_upgrade.facts.admission import outcome_of
 from kubectl_upgrade.facts.machines.objects import annotations_of, is_paused, rolled_out_by, rollout_patch, spec_version
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.names import ROLLOUT_LABEL
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object

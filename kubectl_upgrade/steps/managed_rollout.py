@@ -8,14 +8,14 @@ from kubectl_upgrade.facts.machines.objects import cluster_object, spec_version
 from kubectl_upgrade.facts.machines.progress import Group, read_deployments, read_pools
 from kubectl_upgrade.facts.machines.trouble import read_troubles, rollout_trouble
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.model.cluster.machines import image_field
 from kubectl_upgrade.model.errors import NotFoundError, StepError
-from kubectl_upgrade.model.machines import image_field
-from kubectl_upgrade.model.planned_machines import MachineDeployment
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.text.formatting import some_of
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import Json
 
 _EVERY_SECONDS = 5.0

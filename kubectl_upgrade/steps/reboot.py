@@ -5,13 +5,13 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.tagged_lines import Tag, lines_with_tag
-from kubectl_upgrade.model.text import several
-from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import Seconds
+from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import Action, Restarted, Step, StepContext
 from kubectl_upgrade.steps.targets import NodeTarget
+from kubectl_upgrade.text.formatting import several
 
 When = Literal["needed", "always"]
 # a storage driver takes some seconds to detach a volume

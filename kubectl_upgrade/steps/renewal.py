@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import Annotated
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.types import CertificateName, Size
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
 from kubectl_upgrade.steps.effects.restart import kubelet_replacement, one_restart

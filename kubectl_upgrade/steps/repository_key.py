@@ -2,8 +2,8 @@
 
 from typing import Annotated
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.types import Pattern
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import Pattern
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site, file
 from kubectl_upgrade.steps.targets import NodeTarget

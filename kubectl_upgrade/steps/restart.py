@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, fields
 
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.targets import NodeTarget
 

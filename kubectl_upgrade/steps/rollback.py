@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ControlPlane
-from kubectl_upgrade.model.types import EtcdTagOrNone
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
+from kubectl_upgrade.model.plan.types import EtcdTagOrNone
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm

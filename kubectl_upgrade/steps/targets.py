@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.model.inventory import ControlPlane, Pool, PoolNode
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, PoolNode
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.world import Machine
 
 

@@ -1,8 +1,8 @@
 """Steps that run a test pod on a node before it returns to service."""
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.types import Seconds
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import Seconds
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api, only
 from kubectl_upgrade.steps.targets import NodeTarget, Worker

@@ -1,7 +1,7 @@
 """The step that uploads the files of a downloads directory to a node."""
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
-from kubectl_upgrade.model.types import Sha256
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.types import Sha256
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
 from kubectl_upgrade.steps.effects import Effects, Site, command

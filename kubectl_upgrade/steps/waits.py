@@ -6,16 +6,16 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
+from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem
 from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.apiserver import Apiserver
 from kubectl_upgrade.model.awaited import Awaited, PodSelector
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
 from kubectl_upgrade.model.errors import NotFoundError, awaiting
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem
-from kubectl_upgrade.model.types import Range, Seconds
+from kubectl_upgrade.model.plan.types import Range, Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.api_objects import read_node

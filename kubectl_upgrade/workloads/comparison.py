@@ -9,8 +9,8 @@ from enum import IntEnum, auto
 from itertools import pairwise
 from typing import NamedTuple
 
-from kubectl_upgrade.model.comparison import Comparison, Problem
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
+from kubectl_upgrade.model.run.comparison import Comparison, Problem
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 from kubectl_upgrade.workloads.snapshot import FAILURES, REPEATED, RESTARTS, Outcome, Snapshot, State, Subject
 
 # evictions that follow each other more closely belong to one incident

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from kubectl_upgrade.model.awaited import AwaitedPod
-from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.model.run.excuse import Excuse
 
 # kinds of workloads that are not the owner of a pod
 STATIC_POD = "static pod"

@@ -6,10 +6,10 @@ The drain, the forecast and the checks all use these rules. Each of them supplie
 from collections.abc import Callable, Collection
 from typing import NamedTuple
 
-from kubectl_upgrade.model.nodes import MovingPod, Pdb
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb
+from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, StatefulSet
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, StatefulSet
+from kubectl_upgrade.text.formatting import several
 
 # a StatefulSet with fewer replicas has no majority without any one of them
 _SMALLEST_QUORUM = 3

@@ -5,14 +5,14 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from math import inf
 
+from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.placement import list_volumes, read_volumes
 from kubectl_upgrade.facts.pod_affinity import PartnerReader
-from kubectl_upgrade.model.destinations import Destinations
+from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
+from kubectl_upgrade.model.cluster.placement import Volumes
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import Volumes
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, Cluster
 

@@ -12,8 +12,8 @@ from typing import Literal, NamedTuple
 
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import AwaitedPod
+from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.local_volumes import is_named
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import Scope

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from kubectl_upgrade.model.comparison import Problem
-from kubectl_upgrade.model.local_volumes import is_named
+from kubectl_upgrade.model.cluster.local_volumes import is_named
+from kubectl_upgrade.model.run.comparison import Problem
 from kubectl_upgrade.workloads.health import DAEMON_SET, DEPLOYMENT, POD, STATEFUL_SET, Baseline
 from kubectl_upgrade.workloads.snapshot import PODS, Snapshot, State, Subject
 

@@ -9,10 +9,10 @@ from functools import cached_property
 from itertools import chain
 from typing import Literal, NamedTuple
 
-from kubectl_upgrade.model.destinations import Destinations
-from kubectl_upgrade.model.local_volumes import Consent, LocalVolume
-from kubectl_upgrade.model.nodes import MovingPod, NodeObject
-from kubectl_upgrade.model.placement import PersistentVolume, Placement, Volumes
+from kubectl_upgrade.decisions.pod_destinations import Destinations
+from kubectl_upgrade.model.cluster.local_volumes import Consent, LocalVolume
+from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
+from kubectl_upgrade.model.cluster.placement import PersistentVolume, Placement, Volumes
 
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 # the taints for a node's conditions and its cordon, which end by themselves

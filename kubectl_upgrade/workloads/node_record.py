@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from kubectl_upgrade.facts.pods import controller
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.names import HARMLESS_TAINTS
-from kubectl_upgrade.model.units import amount
+from kubectl_upgrade.text.units import amount
 from kubectl_upgrade.workloads.health import NODE, Baseline, Health, Replica, Workload
 from kubectl_upgrade.workloads.other_owners import CustomOwner
 from kubectl_upgrade.workloads.regressions import Regression

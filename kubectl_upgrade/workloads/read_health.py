@@ -21,7 +21,7 @@ from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
 from kubectl_upgrade.facts.pods import UNFINISHED, PdbMatcher, read_pdbs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.shapes import NodeHealthShape, OwnerShape, ReplicaShape
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Maybe

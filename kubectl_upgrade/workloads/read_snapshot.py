@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.shapes import JobShape, NodeHealthShape, OwnerShape, SnapshotPodShape
+from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
     CONDITION,

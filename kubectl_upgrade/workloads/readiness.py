@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from math import inf
 
-from kubectl_upgrade.model.downtime import Downtime, Span
+from kubectl_upgrade.model.run.downtime import Downtime, Span
 from kubectl_upgrade.workloads.health import ADD_ONS, POD, STATEFUL_SET, Baseline, Health, Owner, Replica, Workload
 from kubectl_upgrade.world import Clock
 

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Collection, Container, Iterator
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.model.excuse import Excuse
-from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS
+from kubectl_upgrade.model.cluster.kept_pods import PRESSURE_SECONDS
+from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.workloads.excuses.rollouts import redeployed_excuse, replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import (
     Scope,

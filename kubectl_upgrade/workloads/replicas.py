@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 from kubectl_upgrade.facts.pods import MIRROR, controller, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready
+from kubectl_upgrade.model.cluster.workloads import may_serve_without_restarts
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.workloads import may_serve_without_restarts
+from kubectl_upgrade.text.formatting import visible
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     DAEMON_SET,

@@ -5,8 +5,8 @@ from functools import partial
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.shapes import TemplateShape
+from kubectl_upgrade.model.cluster.workloads import RunningImage
 from kubectl_upgrade.model.unknown import Maybe
-from kubectl_upgrade.model.workloads import RunningImage
 from kubectl_upgrade.workloads.replicas import owner_of
 from kubectl_upgrade.world import Cluster, Json
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.facts.pods import PdbMatcher, controller, pdb_matcher
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.model.workloads import SingleReplica
+from kubectl_upgrade.model.cluster.workloads import SingleReplica
 from kubectl_upgrade.world import Cluster, Json
 
 _SHARED_ACCESS = frozenset({"ReadWriteMany", "ReadOnlyMany"})

@@ -6,7 +6,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubectl_upgrade.facts.pods import controller
-from kubectl_upgrade.model.workloads import JOB
+from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.workloads.health import POD, Workload
 from kubectl_upgrade.workloads.replicas import created_at, epoch_seconds
 from kubectl_upgrade.workloads.snapshot import REPEATED, STABLE_SECONDS, Outcome, State, Subject

@@ -12,8 +12,8 @@ from math import inf
 
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.text import visible
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import NODE, STATIC_POD, Replica, Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Machine, World

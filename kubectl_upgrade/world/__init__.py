@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Literal, Protocol
 
-from kubectl_upgrade.model.download_index import DownloadedFile, VerifiedDownloads
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.host.download_index import DownloadedFile, VerifiedDownloads
+from kubectl_upgrade.text.redaction import redacted
 
 type Json = dict[str, Any]
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, RenewalError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError, PluginMissingError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import msgspec
 
-from kubectl_upgrade.model.download_index import (
+from kubectl_upgrade.model.errors import PlanError, PreflightError, UsageError
+from kubectl_upgrade.model.host.download_index import (
     FILE_PATH,
     INDEX_FILE,
     INDEX_FORMAT,
@@ -15,8 +16,7 @@ from kubectl_upgrade.model.download_index import (
     DownloadIndex,
     VerifiedDownloads,
 )
-from kubectl_upgrade.model.errors import PlanError, PreflightError, UsageError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Downloads
 from kubectl_upgrade.world.ownership import is_ours
 from kubectl_upgrade.world.pending import track_wait

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from threading import Thread
 
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.text.redaction import redacted
 
 # The hook gets its own standard input. The shell's is a pipe that closes when this process exits for any reason. A
 # watcher then terminates the session, because the next `apply` starts the hook again. If pkill does not support

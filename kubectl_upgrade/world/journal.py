@@ -14,8 +14,8 @@ from pathlib import Path
 from threading import Lock
 from zlib import crc32
 
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.journal_entry import events_of
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import events_of
 from kubectl_upgrade.older_formats.journal import convert_entry
 from kubectl_upgrade.world import Json
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubectl_upgrade.documents.guarded_yaml import first_document
 from kubectl_upgrade.documents.limits import MAX_KUBECONFIG_BYTES, read_limited
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 type Entry = dict[str, Any]
 

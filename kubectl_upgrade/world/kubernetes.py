@@ -22,7 +22,7 @@ from urllib3 import BaseHTTPResponse
 from kubectl_upgrade import __version__
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import FIELD_MANAGER
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Cluster, Json
 from kubectl_upgrade.world.api_errors import BrokenConnectionError, Reply, no_answer, not_json, refusal
 from kubectl_upgrade.world.credentials import Credential, Credentials

@@ -5,8 +5,8 @@ import subprocess
 from pathlib import Path
 
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 
 _IMAGE = re.compile(r"^[a-z0-9./-]+/([a-z-]+):([A-Za-z0-9._-]+)$", re.MULTILINE)
 _TIMEOUT_SECONDS = 60

@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import (
     AccessError,
     LockedError,
@@ -20,8 +19,9 @@ from kubectl_upgrade.model.errors import (
     PlanError,
     StepError,
 )
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.node import fact_seconds
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
 from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, for_pipe, probe
 from kubectl_upgrade.world.download import Download

@@ -14,7 +14,7 @@ from pathlib import Path
 from platformdirs.unix import Unix
 
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
-from kubectl_upgrade.model.parse_errors import parse_failure
+from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
 from kubectl_upgrade.world.journal import JournalFile, is_completed, read_entries, sync
 from kubectl_upgrade.world.ownership import is_ours

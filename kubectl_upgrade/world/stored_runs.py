@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import LockedError, StepError, UsageError
-from kubectl_upgrade.model.journal_entry import last_event, time_of
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import last_event, time_of
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.journal import read_entries, read_some_entries
 from kubectl_upgrade.world.state import DirectoryState

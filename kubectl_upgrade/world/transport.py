@@ -18,7 +18,7 @@ from kubernetes.client import ApiClient, Configuration
 from kubernetes.client.exceptions import ApiException
 
 from kubectl_upgrade.documents.limits import read_limited
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
 
 # what `call_api` raises when there is no response

@@ -10,7 +10,7 @@ import pytest
 
 from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.facts.hosts.health import health
-from kubectl_upgrade.model.health import Failure, Health, LogLine
+from kubectl_upgrade.model.host.health import Failure, Health, LogLine
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden
 

@@ -6,9 +6,9 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.model.cluster.workloads import RunningImage
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
-from kubectl_upgrade.model.workloads import RunningImage
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.rules.add_ons import known_add_ons, recognise
 from kubectl_upgrade.simulation import objects

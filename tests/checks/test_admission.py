@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.checks.base import Finding, Level
-from kubectl_upgrade.model.apiserver import Admission, DryRun, RequiredWebhook
+from kubectl_upgrade.model.cluster.apiserver import Admission, DryRun, RequiredWebhook
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support import golden
 from tests.support.checks import findings_of, results_of

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.facts.hosts.kubelet_config import kubelet_config
-from kubectl_upgrade.model.download_index import DownloadIndex, VerifiedDownloads
-from kubectl_upgrade.model.packages import PodImage
+from kubectl_upgrade.model.host.download_index import DownloadIndex, VerifiedDownloads
+from kubectl_upgrade.model.host.packages import PodImage
 from kubectl_upgrade.world import FactOutput
 from tests.support.checks import findings_of, levels_of, with_host
 from tests.support.sample_facts import sample_facts

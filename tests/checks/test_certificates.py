@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates
 from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.host.certificates import Certificate, CertificateAuthority, Certificates
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host

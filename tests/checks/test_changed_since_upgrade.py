@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.host.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden

@@ -8,13 +8,13 @@ import pytest
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.decisions.kubelet_endpoint import may_use_endpoint
 from kubectl_upgrade.facts import kubelet_config
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.model.configuration import ComponentFlags, ConfiguredPaths, KubeletSettings, Rendered
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.kubeadm_config import Broken
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import Broken
-from kubectl_upgrade.model.kubelet_endpoint import may_use_endpoint
+from kubectl_upgrade.model.host.configuration import ComponentFlags, ConfiguredPaths, KubeletSettings, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.apiserver import ConnectionHold
+from kubectl_upgrade.model.cluster.apiserver import ConnectionHold
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from tests.support.checks import levels_of, with_add_ons, with_host
 from tests.support.sample_facts import sample_facts

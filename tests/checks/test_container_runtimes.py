@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.container_runtimes import runtime_findings
-from kubectl_upgrade.model.configuration import KubeletSettings
+from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import read_rules
 from tests.support.checks import findings_of, with_host

@@ -7,8 +7,8 @@ import pytest
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.add_ons import corefile
+from kubectl_upgrade.model.cluster.kubeadm_config import Broken
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubeadm_config import Broken
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.assembly import errors_of

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.disk_budget import disk_room
-from kubectl_upgrade.model.download_index import DownloadIndex, VerifiedDownloads
-from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.host.download_index import DownloadIndex, VerifiedDownloads
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.check_context import context_of_options
 from kubectl_upgrade.rules import needed_images

@@ -7,9 +7,9 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
+from kubectl_upgrade.model.cluster.local_volumes import LocalVolume
+from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb, nodes_to_drain
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.local_volumes import LocalVolume
-from kubectl_upgrade.model.nodes import MovingPod, Pdb, nodes_to_drain
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.make_plan import make_plan

@@ -6,8 +6,8 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.etcd import EtcdEndpoint
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.facts.pods import moving_pod
-from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.cluster.workloads import Controllers, Job, StatefulSet
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.workloads import Controllers, Job, StatefulSet
 from tests.support import golden
 from tests.support.checks import results_of
 from tests.support.sample_facts import sample_facts

@@ -3,8 +3,8 @@
 import pytest
 
 from kubectl_upgrade.checks.external_etcd import snapshot_images
-from kubectl_upgrade.model.etcd import EtcdEndpoint, EtcdService
-from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint, EtcdService
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.support.checks import levels_of, with_host

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.base import Level
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings, component_flags
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings, component_flags
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, with_host
 from tests.support.sample_facts import sample_facts

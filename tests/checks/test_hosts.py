@@ -12,7 +12,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.hosts import ClockOffset, agreed_offset, skew
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, Setting
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample

@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.add_ons import read_add_ons
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.sample import sample

@@ -7,8 +7,8 @@ import pytest
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.kubelet_config import fields
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings
-from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, ManagerState, Setting
 from tests.support import golden
 from tests.support.checks import findings_of, results_of, with_host, with_system
 from tests.support.sample_facts import sample_facts

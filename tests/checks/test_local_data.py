@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Level
-from kubectl_upgrade.model.local_volumes import Consent, LocalVolume
-from kubectl_upgrade.model.nodes import MovingPod, TaggedImage
+from kubectl_upgrade.model.cluster.local_volumes import Consent, LocalVolume
+from kubectl_upgrade.model.cluster.nodes import MovingPod, TaggedImage
 from tests.support.checks import findings_of
 from tests.support.sample_facts import sample_facts
 

@@ -5,8 +5,8 @@ from typing import Any
 
 from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.checks.base import Finding, Level
+from kubectl_upgrade.model.cluster.machines import DeploymentObject, Machines, NodeOwner, Rollout
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.machines import DeploymentObject, Machines, NodeOwner, Rollout
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of

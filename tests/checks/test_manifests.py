@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.configuration import ComponentFlags, ConfiguredPaths, Difference, Rendered
 from kubectl_upgrade.model.facts import Facts, ManifestFiles
+from kubectl_upgrade.model.host.configuration import ComponentFlags, ConfiguredPaths, Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade

@@ -7,11 +7,11 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.certificates import Identity
-from kubectl_upgrade.model.configuration import ConfiguredPaths
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts, Kubeadm
+from kubectl_upgrade.model.host.certificates import Identity
+from kubectl_upgrade.model.host.configuration import ConfiguredPaths
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, host_of, messages_of, with_add_ons, with_host

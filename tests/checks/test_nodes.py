@@ -8,10 +8,10 @@ import pytest
 from kubectl_upgrade.checks import CHECKS, blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.gather import gather
+from kubectl_upgrade.model.cluster.placement import Taint
 from kubectl_upgrade.model.facts import Facts, Kubelet
-from kubectl_upgrade.model.kubelet_config import KubeletConfig
-from kubectl_upgrade.model.placement import Taint
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift import drift_of

@@ -6,9 +6,9 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import RunRecord, UnitRecord
-from kubectl_upgrade.model.system import KeptDirectory
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import KeptDirectory
+from kubectl_upgrade.model.run.node_records import RunRecord, UnitRecord
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, found, messages_of, with_host, with_system
 from tests.support.sample_facts import sample_facts

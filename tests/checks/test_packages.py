@@ -10,8 +10,8 @@ from kubectl_upgrade.checks import CHECKS, blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.system import Host, PackageLock
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host, PackageLock
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import needed_images

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.system import DeniedAccess
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import DeniedAccess
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, results_of, with_host, with_system
 from tests.support.sample_facts import sample_facts

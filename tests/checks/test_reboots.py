@@ -8,9 +8,9 @@ import pytest
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubelet_config import KubeletConfig, Setting
-from kubectl_upgrade.model.packages import Update, Updates
-from kubectl_upgrade.model.system import LostName, Reboot
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, Setting
+from kubectl_upgrade.model.host.packages import Update, Updates
+from kubectl_upgrade.model.host.system import LostName, Reboot
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden
 from tests.support.checks import results_of, with_host

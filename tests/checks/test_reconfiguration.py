@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.base import Finding
-from kubectl_upgrade.model.certificates import Certificates
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings, Rendered
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.host.certificates import Certificates
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings, Rendered
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden

@@ -10,10 +10,10 @@ from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.facts.kubelet_config import feature_gates
-from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, DeprecatedApi
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse, DeprecatedApi
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.host.configuration import ComponentFlags
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import known_minors, rules_between

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.host.repository_key import SigningKey
 from tests.support import golden
 from tests.support.checks import findings_of, results_of
 from tests.support.signing_keys import EXPIRED, EXPIRING, EXTENDED, OTHER, with_key

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks import run_checks
-from kubectl_upgrade.model.kubelet_config import ManagerState
+from kubectl_upgrade.model.host.kubelet_config import ManagerState
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planner.options import Maintenance, Options

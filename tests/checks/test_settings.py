@@ -6,12 +6,12 @@ from pathlib import Path
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
+from kubectl_upgrade.decisions.kept_settings import Names, settings_to_keep
+from kubectl_upgrade.decisions.reconfiguration import new_settings
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.facts.kubelet_config import last_change, last_upload
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.kept_settings import Names, settings_to_keep
-from kubectl_upgrade.model.reconfiguration import new_settings
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade

@@ -1,6 +1,6 @@
 """The virtual IP of the cluster's endpoint."""
 
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Facts
 from tests.support import golden
 from tests.support.checks import findings_of, results_of, with_host

@@ -13,7 +13,7 @@ from kubectl_upgrade.cli.commands.backups_save import save
 from kubectl_upgrade.cli.terminal.output import Output, notify
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError, StoppedError
-from kubectl_upgrade.model.records import Backup
+from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.save_backup import OnDemandBackup
 from kubectl_upgrade.operations.stored_backups import find_backups

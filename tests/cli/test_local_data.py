@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.local_volumes import SAFE_TO_EVICT
+from kubectl_upgrade.model.cluster.local_volumes import SAFE_TO_EVICT
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.api_paths import VOLUMES
 from kubectl_upgrade.simulation.sample import sample

@@ -6,8 +6,8 @@ import pytest
 
 from kubectl_upgrade.cli.app import as_pflag
 from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot, maintenance_of, only_maintains, with_containerd
-from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import UsageError
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.planner.options import Maintenance, Options
 from tests.support import golden
 

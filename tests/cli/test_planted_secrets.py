@@ -7,8 +7,8 @@ import pytest
 
 from kubectl_upgrade.checks.base import diff_of
 from kubectl_upgrade.facts.hosts.rendered import displayed_values
-from kubectl_upgrade.model.configuration import Difference
 from kubectl_upgrade.model.errors import ApiError
+from kubectl_upgrade.model.host.configuration import Difference
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.containerd import ContainerdRelease
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options

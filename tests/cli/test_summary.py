@@ -8,8 +8,8 @@ import pytest
 from kubectl_upgrade.cli.plan_file import load_plan
 from kubectl_upgrade.cli.terminal.summary import print_summary, result_lines, time_lines
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.journal_entry import Entry
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import Entry
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of

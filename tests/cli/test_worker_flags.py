@@ -8,7 +8,7 @@ import pytest
 
 from kubectl_upgrade.cli.flags.workers import OnDrainTimeout, WorkerFlags, window_of
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.window import Day, Window
+from kubectl_upgrade.model.plan.window import Day, Window
 from kubectl_upgrade.planner.options import PoolOptions, Selection
 from tests.support import golden
 

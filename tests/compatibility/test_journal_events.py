@@ -5,8 +5,8 @@ import json
 import pytest
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.model.journal_entry import decode_entries, encode_entry
-from kubectl_upgrade.model.journal_event import EVENTS
+from kubectl_upgrade.model.run.journal_entry import decode_entries, encode_entry
+from kubectl_upgrade.model.run.journal_event import EVENTS
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.workloads import gate_excuses
 from kubectl_upgrade.world.journal import journal_line, read_entries

@@ -19,7 +19,7 @@ def _modules_with(pattern):
 
 
 def test_one_module_reads_raw_entries():
-    assert _modules_with(_READS) == ["model/journal_entry.py", "older_formats/journal.py"], (
+    assert _modules_with(_READS) == ["model/run/journal_entry.py", "older_formats/journal.py"], (
         "Use decode_entries, events_of or last_event."
     )
 

@@ -9,8 +9,8 @@ import yaml
 from kubectl_upgrade.differences.compare import Comparison, compare
 from kubectl_upgrade.differences.diff import MAX_LINES, MAX_WIDTH
 from kubectl_upgrade.differences.kubelet import CONFIG, FLAGS, INSTANCE_CONFIG
-from kubectl_upgrade.model.journal_entry import Entry, encode_entry
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.journal_entry import Entry, encode_entry
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Machine
 from tests.support import golden

@@ -12,7 +12,7 @@ from kubectl_upgrade.differences.kubelet import CONFIG, FLAGS
 from kubectl_upgrade.differences.summary import MAX_VARIANTS, differences_of
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StepError, StoppedError
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of

@@ -10,7 +10,7 @@ from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
 from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating
 from kubectl_upgrade.facts.kubelet_config import fail_swap_on
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 MERGES = "a0: &a0 {k: v}\n" + "".join(f"a{n + 1}: &a{n + 1} {{<<: [*a{n}, *a{n}]}}\n" for n in range(50))
 REFUSED = {

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.facts.hosts import FACTS
+from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError, StepError
-from kubectl_upgrade.model.etcd import EtcdEndpoint
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.kubeconfig import KubernetesOptions

@@ -11,10 +11,10 @@ from kubectl_upgrade.engine.run_state.events import ApiAsked, Note
 from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.engine.run_state.retry import until
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError, NotFoundError, RenewalError, StepError
-from kubectl_upgrade.model.journal_entry import Entry
 from kubectl_upgrade.model.names import LOCK_COLLECTION, PROBE_NAME, PROBE_PATH
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import Entry
 from kubectl_upgrade.planfile.plan import Availability
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan

@@ -14,8 +14,8 @@ from kubectl_upgrade.cli.terminal.output import error_lines
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.engine.gates.outage_store import decode_outages, encode_outages
 from kubectl_upgrade.engine.run_state.run import Limits
-from kubectl_upgrade.model.downtime import Downtime
 from kubectl_upgrade.model.errors import StoppedError
+from kubectl_upgrade.model.run.downtime import Downtime
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.report.as_html import html_of

@@ -6,9 +6,9 @@ from typing import Any, cast
 
 import pytest
 
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
-from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.planner.options import Options, PoolOptions
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS

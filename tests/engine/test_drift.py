@@ -17,7 +17,7 @@ from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ClusterConfiguration, ComponentVersions, ControlPlane, Manifests
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ComponentVersions, ControlPlane, Manifests
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift import drift_of

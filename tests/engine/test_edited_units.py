@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.run_state.run import Limits
-from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.options import Maintenance, Options

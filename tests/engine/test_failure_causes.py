@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import PreflightError, StepError
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Maintenance, Options, Selection
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS

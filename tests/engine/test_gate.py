@@ -18,7 +18,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import Run, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError, WindowClosedError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
-from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Plan, Waiver
 from kubectl_upgrade.planfile.targets import StageTarget, node_targets
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError
-from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_checked

@@ -11,9 +11,9 @@ import pytest
 from kubectl_upgrade.cli.commands.backups_save import save
 from kubectl_upgrade.cli.terminal.output import Output
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
-from kubectl_upgrade.model.ended_work import ENDED_BY_NODE, ENDED_ON_REQUEST
 from kubectl_upgrade.model.errors import StepError, StoppedError
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.ended_work import ENDED_BY_NODE, ENDED_ON_REQUEST
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.operations.abort_prepare import abort_prepare
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.operations.save_backup import OnDemandBackup

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.cli.terminal.summary import result_lines
+from kubectl_upgrade.model.cluster.local_volumes import SAFE_VOLUMES
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.local_volumes import SAFE_VOLUMES
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import BUDGETS, VOLUMES

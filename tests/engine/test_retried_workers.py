@@ -7,8 +7,8 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.errors import StepError, StoppedError
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.cluster import ModelCluster

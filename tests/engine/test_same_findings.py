@@ -5,7 +5,7 @@ from dataclasses import fields, replace
 import pytest
 
 from kubectl_upgrade.engine.preflight.examine import compare, examine
-from kubectl_upgrade.model.containerd import ContainerdRelease
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planner.check_context import context_of_plan

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade

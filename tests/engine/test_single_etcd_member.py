@@ -4,9 +4,9 @@ from datetime import date
 
 import pytest
 
+from kubectl_upgrade.model.cluster.etcd import EtcdMember
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.etcd import EtcdMember
-from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import Components, HostFacts, StaticPod
 from kubectl_upgrade.model.unknown import Unknown

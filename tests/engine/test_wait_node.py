@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.system import System
+from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.waits import why_ready_is_stale
 from tests.support import golden

@@ -10,10 +10,10 @@ from kubectl_upgrade.facts.certificates import ca_hash
 from kubectl_upgrade.facts.gather import ProbeWorkers
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
 from kubectl_upgrade.model.errors import ApiError, PreflightError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json, Machine, Nodes

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.apiserver import Admission
+from kubectl_upgrade.model.cluster.apiserver import Admission
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Json

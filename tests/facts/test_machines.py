@@ -19,8 +19,8 @@ from kubectl_upgrade.facts.machines.objects import (
 from kubectl_upgrade.facts.machines.progress import read_deployments
 from kubectl_upgrade.facts.machines.read import MachineObjects, read_machines
 from kubectl_upgrade.facts.machines.trouble import rollout_trouble, trouble
+from kubectl_upgrade.model.cluster.machines import MachineObject
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
-from kubectl_upgrade.model.machines import MachineObject
 from kubectl_upgrade.world import Cluster, Json
 from tests.support import golden
 from tests.support.sample_facts import sample_facts

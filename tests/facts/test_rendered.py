@@ -9,7 +9,7 @@ import pytest
 from kubectl_upgrade.checks.base import diff_of
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.facts.hosts.rendered import displayed_values
-from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.host.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden

@@ -8,7 +8,7 @@ import time
 
 import atheris
 
-with atheris.instrument_imports(include=["kubectl_upgrade.planfile", "kubectl_upgrade.model"]):
+with atheris.instrument_imports(include=["kubectl_upgrade.planfile", "kubectl_upgrade.model", "kubectl_upgrade.text"]):
     from tests.hostile.guard import forbid
     from tests.hostile.show_plan import show_plan
 

@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given, settings
 
 from kubectl_upgrade.documents.codec import decoder, encode, fields_of, members
-from kubectl_upgrade.model.types import Text
+from kubectl_upgrade.model.plan.types import Text
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep, StepEntry
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.stage_details import stages

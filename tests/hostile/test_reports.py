@@ -6,12 +6,12 @@ from pathlib import Path
 from hypothesis import given, strategies
 from markdown_it import MarkdownIt
 
-from kubectl_upgrade.model.text import escape_for_terminal
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.report.elements import document, tag
-from kubectl_upgrade.report.markdown import block, collapsible_block, escape_markdown, table
 from kubectl_upgrade.report.review import review
 from kubectl_upgrade.report.review_markdown import review_markdown
+from kubectl_upgrade.text.formatting import escape_for_terminal
+from kubectl_upgrade.text.markdown import block, collapsible_block, escape_markdown, table
 from tests.hostile.payloads import payloads
 from tests.support.html import Seen
 

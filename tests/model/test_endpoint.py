@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.endpoint import host_and_port, is_one_of, join_host_port
+from kubectl_upgrade.model.cluster.endpoint import host_and_port, is_one_of, join_host_port
 
 
 @pytest.mark.parametrize(

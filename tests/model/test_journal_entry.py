@@ -2,8 +2,8 @@
 
 import pytest
 
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry, last_event
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import Entry, decode_entries, encode_entry, last_event
 
 AT = "2026-01-01T00:00:00.000+00:00"
 

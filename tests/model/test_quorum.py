@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember
+from kubectl_upgrade.decisions.quorum import etcd_problem, external_etcd_problem, survives_one_stop
+from kubectl_upgrade.model.cluster.etcd import Etcd, EtcdEndpoint, EtcdMember
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.quorum import etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from tests.support import golden
 from tests.support.sample_facts import sample_facts

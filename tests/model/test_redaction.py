@@ -11,9 +11,9 @@ from random import Random
 
 import pytest
 
-from kubectl_upgrade.model import redaction
-from kubectl_upgrade.model.redaction import Redactor, redacted
 from kubectl_upgrade.rules import add_ons
+from kubectl_upgrade.text import redaction
+from kubectl_upgrade.text.redaction import Redactor, redacted
 from tests.support.planted_secrets import LOG_LINES, made_up_secret
 
 SPEC = "container &Container{Name:api,Image:example.org/api:7,"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 
 NODE = Path(node.__file__).parent
 LIBRARY = NODE / "lib/action/tagged-lines.sh"

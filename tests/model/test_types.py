@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.types import Address, HostKey, KubeadmError, NodeName, PackageFamily, Text, Uid
+from kubectl_upgrade.model.plan.types import Address, HostKey, KubeadmError, NodeName, PackageFamily, Text, Uid
 from kubectl_upgrade.package_families import FAMILIES
+from kubectl_upgrade.text.formatting import visible
 
 
 def _fits(hint: Any, text: str) -> bool:

@@ -4,8 +4,8 @@ from decimal import Decimal
 
 import pytest
 
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.units import amount, duration_seconds
+from kubectl_upgrade.text.parse_errors import ParseError
+from kubectl_upgrade.text.units import amount, duration_seconds
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version, image_version
 from tests.support import golden
 

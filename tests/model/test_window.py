@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kubectl_upgrade.model.window import Day, Window, zone_of
+from kubectl_upgrade.model.plan.window import Day, Window, zone_of
 from tests.support import golden
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.packages import Packages
+from kubectl_upgrade.model.host.packages import Packages
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.node.machine import KEEP, Machine

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.node.manifests import manifest
 from tests.support import golden
 from tests.support.node.etcd_backup import etcd, node

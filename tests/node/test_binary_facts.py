@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.packages import Offers, Packages
+from kubectl_upgrade.model.host.packages import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_target import newest_patch

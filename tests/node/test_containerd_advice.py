@@ -6,7 +6,7 @@ from pathlib import PurePath
 
 import pytest
 
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.text.formatting import visible
 from tests.lab.containerd_releases import NEW, OLD
 from tests.support import golden
 from tests.support.node.containerd import (

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from kubectl_upgrade.differences.compare import compare
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.gates import permanent_gates
 from kubectl_upgrade.world import Machine

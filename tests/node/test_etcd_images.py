@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.node import real_etcd
 from tests.node.manifests import manifest
 from tests.node.real_etcd import await_health, built, etcdctl, flags, member, peer_url

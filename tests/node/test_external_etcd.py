@@ -5,7 +5,7 @@ from contextlib import ExitStack
 import pytest
 import yaml
 
-from kubectl_upgrade.model.etcd import EtcdService
+from kubectl_upgrade.model.cluster.etcd import EtcdService
 from tests.node import real_etcd
 from tests.node.manifests import manifest
 from tests.node.real_etcd import PKI, await_health, client_url, etcdctl, flags, member, options, peer_url

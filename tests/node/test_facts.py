@@ -7,13 +7,13 @@ from typing import Literal
 
 import pytest
 
-from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, DeprecatedApi
-from kubectl_upgrade.model.certificates import Certificates
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse, DeprecatedApi
+from kubectl_upgrade.model.cluster.etcd import Etcd
 from kubectl_upgrade.model.facts import Components, Kubeadm, ManifestFiles, StaticPod
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import LastOutput, RunRecord, UnitRecord
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.host.certificates import Certificates
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host
+from kubectl_upgrade.model.run.node_records import LastOutput, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.node.manifests import manifest

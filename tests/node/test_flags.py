@@ -4,7 +4,7 @@ import pytest
 
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.configuration import ComponentFlags
+from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.node.disks import CAPACITY_MIB, THRESHOLD_MIB, set_free_mib, set_unused_images

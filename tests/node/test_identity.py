@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.certificates import Identity
+from kubectl_upgrade.model.host.certificates import Identity
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.machine import Machine
 

@@ -8,7 +8,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.machine import PORT_1_REFUSED, Machine
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.etcd import Etcd
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.etcd_member import URL, etcd, running
 from tests.support.node.machine import Machine

@@ -8,7 +8,7 @@ from threading import Thread
 
 import pytest
 
-from kubectl_upgrade.model.apiserver import ApiUse
+from kubectl_upgrade.model.cluster.apiserver import ApiUse
 from tests.node.manifests import manifest
 
 KUBELET, ADMIN = "system:node:cp1", "kubernetes-admin"

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kubectl_upgrade.model.configuration import Difference
-from kubectl_upgrade.model.kubelet_config import ManagerState, Setting
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.host.configuration import Difference
+from kubectl_upgrade.model.host.kubelet_config import ManagerState, Setting
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.machine import KEEP
 

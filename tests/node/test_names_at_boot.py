@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.system import LostName
+from kubectl_upgrade.model.host.system import LostName
 from tests.node.manifests import manifest
 from tests.support.checks import findings_of, with_host
 from tests.support.node.kubeconfigs import kubeconfig

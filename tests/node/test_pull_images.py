@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.support import golden
 from tests.support.node.disks import THRESHOLD_MIB, set_free_mib
 from tests.support.node.machine import KEEP, Machine, Result

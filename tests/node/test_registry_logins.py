@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.support import golden
 from tests.support.lab_cache import cached_files
 from tests.support.node.containerd import CONFIG, CRI, import_pause, restart, start

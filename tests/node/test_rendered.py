@@ -7,7 +7,7 @@ import yaml
 
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.configuration import Difference, Rendered
+from kubectl_upgrade.model.host.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import FactOutput
 from tests.support.node.machine import KEEP, Machine

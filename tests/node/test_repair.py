@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubectl_upgrade import node as scripts
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.repair.etcd_state import etcd
 from kubectl_upgrade.world import FactOutput
 from tests.node import real_etcd

@@ -4,8 +4,8 @@ import pytest
 
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.host.packages import Offers
+from kubectl_upgrade.model.host.repository_key import SigningKey
 from kubectl_upgrade.node import fact
 from kubectl_upgrade.planner.choose_target import newest_patch
 from tests.support.checks import TARGET, findings_of, with_host, with_system

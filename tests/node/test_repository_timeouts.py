@@ -4,7 +4,7 @@ import socket
 
 from kubectl_upgrade import node as scripts
 from kubectl_upgrade.facts.hosts.packages import offers
-from kubectl_upgrade.model.packages import Offers
+from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.world import FactOutput
 from tests.node.rpm_roots import REPO_FILES
 from tests.support.node.machine import Machine

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.kept_settings import WORKLOADS
+from kubectl_upgrade.decisions.kept_settings import WORKLOADS
 from tests.support.node.api_objects import APPS, BACKUP, CONFIG_MAPS, CORE, CURL, FOLDER, SAVE, node, url, workload
 from tests.support.node.machine import KEEP
 from tests.support.output import lines_with

@@ -4,7 +4,7 @@ import pytest
 
 from kubectl_upgrade.causes import first_cause
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.world import FactOutput
 from tests.node.manifests import manifest
 

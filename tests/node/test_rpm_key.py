@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
-from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.host.repository_key import SigningKey
 from tests.node.rpm_roots import DNF, REPO_FILES
 from tests.support.node.machine import KEEP
 from tests.support.node.offers import ask, versions

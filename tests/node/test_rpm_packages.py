@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from kubectl_upgrade.model.packages import Offers, Packages
-from kubectl_upgrade.model.system import System
+from kubectl_upgrade.model.host.packages import Offers, Packages
+from kubectl_upgrade.model.host.system import System
 from tests.node.rpm_roots import DNF, REPO_FILES, REVISION
 from tests.support.node.apt_fetch import UNIT
 from tests.support.node.kubelet_unit import EXTRA

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kubectl_upgrade.model.packages import Update, Updates
-from kubectl_upgrade.model.system import Reboot
+from kubectl_upgrade.model.host.packages import Update, Updates
+from kubectl_upgrade.model.host.system import Reboot
 from tests.node.rpm_roots import REPO_FILES
 from tests.support.node.machine import KEEP, action_line
 from tests.support.node.rpm import OLD, SYSTEM, Node, node, rpm_overlays

@@ -3,7 +3,7 @@
 import pytest
 
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.support import golden
 from tests.support.lab_cache import cached_files
 from tests.support.node import containerd

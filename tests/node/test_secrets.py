@@ -4,7 +4,7 @@ import pytest
 
 from kubectl_upgrade import node
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import FactOutput, UnitStatus
 from tests.support.node.etcd_member import MANIFEST
 from tests.support.node.machine import CLOCK, KUBERNETES, Machine

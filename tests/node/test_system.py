@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
+from kubectl_upgrade.model.host.system import KeptDirectory, System
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.system import KeptDirectory, System
 from tests.node.binaries import install_binaries
 from tests.support.checks import findings_of, with_host
 from tests.support.node.machine import Machine

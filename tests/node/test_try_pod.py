@@ -5,7 +5,7 @@ The pod is a real process in a network namespace of its own. tests/e2e/test_try_
 
 import pytest
 
-from kubectl_upgrade.model.try_pod import PodBaseline, PodTest
+from kubectl_upgrade.model.host.try_pod import PodBaseline, PodTest
 from tests.support import golden
 from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result

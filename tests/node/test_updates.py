@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.model.packages import Update, Updates
-from kubectl_upgrade.model.system import Reboot
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.host.packages import Update, Updates
+from kubectl_upgrade.model.host.system import Reboot
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from tests.support.node.apt_fetch import SYSTEM
 from tests.support.node.machine import KEEP, Deb, Machine, action_line
 from tests.support.node.publisher import KEYRING, SOURCE, URL, Publisher, publisher

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from tests.node.manifests import manifest
 from tests.support.node.kubeconfigs import kubeconfig
 from tests.support.node.machine import CLOCK, KEEP, Machine

@@ -9,12 +9,12 @@ import pytest
 from hypothesis import strategies as st
 
 from kubectl_upgrade.documents.codec import fields_of, members
-from kubectl_upgrade.model.planned_machines import Owner
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.types import Address, HostKey, NodeName, OneOf, Pattern, Range, Sha256, Size, Text, Uid
+from kubectl_upgrade.model.plan.planned_machines import Owner
+from kubectl_upgrade.model.plan.types import Address, HostKey, NodeName, OneOf, Pattern, Range, Sha256, Size, Text, Uid
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
 from kubectl_upgrade.steps import STEPS
+from kubectl_upgrade.text.formatting import visible
 
 _UID = "{:08x}-0000-4000-8000-000000000000"
 # Numbers are generated directly: drawing digits from a regular expression takes most of the time.

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ReplacedObjects
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.plan.inventory import ReplacedObjects
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade

@@ -8,7 +8,7 @@ import pytest
 import yaml
 from jsonschema import Draft202012Validator
 
-from kubectl_upgrade.model.inventory import PoolNode
+from kubectl_upgrade.model.plan.inventory import PoolNode
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from kubectl_upgrade.model.cluster.machines import ClusterObject, DeploymentObject, Machines, Rollout
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.machines import ClusterObject, DeploymentObject, Machines, Rollout
-from kubectl_upgrade.model.planned_machines import ClusterTopology
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import ImageSeen
+from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images

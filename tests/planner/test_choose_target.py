@@ -4,7 +4,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Offers
+from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import LATEST_PATCH, RequestedVersion, Version
 from kubectl_upgrade.planner.choose_target import Choice, choose_target, newest_minor_to_ask_for

@@ -8,7 +8,7 @@ from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
-from kubectl_upgrade.model.packages import Packages
+from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift import drift_of
 from kubectl_upgrade.planfile.invariants import check

@@ -6,11 +6,10 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.model.configuration import Rendered
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
-from kubectl_upgrade.model.system import Host
-from kubectl_upgrade.model.text import natural_sort_key
+from kubectl_upgrade.model.host.configuration import Rendered
+from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants import check
@@ -21,6 +20,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
+from kubectl_upgrade.text.formatting import natural_sort_key
 from tests.support import golden
 from tests.support.checks import with_host
 from tests.support.sample_facts import sample_facts, waivers

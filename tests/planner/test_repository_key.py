@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.host.packages import Offers
+from kubectl_upgrade.model.host.repository_key import SigningKey
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planfile.invariants import check

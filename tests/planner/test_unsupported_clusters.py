@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.facts import kubelet_config
+from kubectl_upgrade.model.cluster.machines import Machines, NodeOwner
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.machines import Machines, NodeOwner
-from kubectl_upgrade.model.packages import Offers, Packages
+from kubectl_upgrade.model.host.packages import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_gathered, gather_for_upgrade, plan_upgrade

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from kubectl_upgrade.model.cluster.nodes import ZONE_LABEL
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.nodes import ZONE_LABEL
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.window import Window
 from kubectl_upgrade.planfile.plan import After, Plan, PoolTargets
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, PoolOptions, Selection

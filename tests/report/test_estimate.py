@@ -10,9 +10,9 @@ from kubectl_upgrade.engine.preflight.examine import examine
 from kubectl_upgrade.engine.run_state.events import Estimate, StageBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.facts.pace import Pace, pace_of
-from kubectl_upgrade.model.journal_entry import Entry, encode_entry
-from kubectl_upgrade.model.journal_event import StepDone
-from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.run.journal_entry import Entry, encode_entry
+from kubectl_upgrade.model.run.journal_event import StepDone
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.estimate import estimate, estimate_beside_review

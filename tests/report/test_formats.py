@@ -9,13 +9,13 @@ from importlib import resources
 
 import pytest
 
-from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
-from kubectl_upgrade.report.markdown import block, escape_markdown
 from kubectl_upgrade.report.timeline import LEGEND
+from kubectl_upgrade.text.formatting import duration
+from kubectl_upgrade.text.markdown import block, escape_markdown
 from tests.support import golden
 from tests.support.html import Seen
 from tests.support.simulated_runs import SimulatedRun

@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.report.as_html import html_of
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.as_markdown import markdown_of
@@ -15,6 +14,7 @@ from kubectl_upgrade.report.availability import availability_lines, not_measured
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import has_not_ended, interruptions
 from kubectl_upgrade.report.run_summary import needing_attention as failed_targets
+from kubectl_upgrade.text.formatting import duration
 from tests.support import golden
 from tests.support.simulated_runs import SimulatedRun, simulate_run
 

@@ -17,7 +17,7 @@ from typing import Any, Literal
 
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
-from kubectl_upgrade.model.read_proof import without_proof
+from kubectl_upgrade.model.run.read_proof import without_proof
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation import loop

@@ -11,6 +11,7 @@ from kubectl_upgrade.engine.remote.actions import unit_stem
 from kubectl_upgrade.engine.run_state.events import Event, Note, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import holder
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.errors import (
     AlreadyDoneError,
     PlanError,
@@ -19,7 +20,6 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     UsageError,
 )
-from kubectl_upgrade.model.etcd import etcd_version
 from kubectl_upgrade.model.versions import RequestedVersion, Version, image_version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.ids import StepId

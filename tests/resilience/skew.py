@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.kubeadm_config import behaves_as
+from kubectl_upgrade.model.cluster.kubeadm_config import behaves_as
 from kubectl_upgrade.model.versions import APISERVERS_MAY_DIFFER, Version, image_version
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node

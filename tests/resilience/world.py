@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 from typing import Any
 
-from kubectl_upgrade.model.containerd import ContainerdRelease
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.names import BASELINE_NAME
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade

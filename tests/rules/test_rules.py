@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade import rules
 from kubectl_upgrade.checks.coredns import shipped_with
-from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, known_minors, read_rules, rules_between, rules_for
 from kubectl_upgrade.rules.rule_types import RemovedFlag

@@ -7,10 +7,10 @@ from typing import Any
 
 from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding
-from kubectl_upgrade.model.etcd import Etcd
+from kubectl_upgrade.model.cluster.etcd import Etcd
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kubeadm_config import AddOns
-from kubectl_upgrade.model.system import FreeSpace, System
+from kubectl_upgrade.model.host.system import FreeSpace, System
 from kubectl_upgrade.model.versions import Version
 
 TARGET = Version.parse("v1.35.4")

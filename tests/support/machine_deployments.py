@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.cluster import ModelCluster

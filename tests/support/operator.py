@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.new_plan_advice import with_plan_command
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.cleanup.abort import abort
@@ -16,7 +17,6 @@ from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, St
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import Holder, hash_nonce, holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, LOCK_PATH, RECORD_ANNOTATION, RUN_LABEL, TEST_POD_LABEL
 from kubectl_upgrade.model.versions import RequestedVersion, Version

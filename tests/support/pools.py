@@ -1,6 +1,6 @@
 """Divide the workers of a simulated cluster into pools."""
 
-from kubectl_upgrade.model.planned_machines import MachineDeployment
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.cluster import ModelCluster
 

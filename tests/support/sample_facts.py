@@ -3,19 +3,19 @@
 from dataclasses import replace
 from typing import Any
 
-from kubectl_upgrade.model.apiserver import Admission, Apiserver, ApiUse
-from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates, Identity
-from kubectl_upgrade.model.configuration import ComponentFlags
-from kubectl_upgrade.model.endpoint import EndpointSeen
-from kubectl_upgrade.model.etcd import Etcd, EtcdMember
+from kubectl_upgrade.model.cluster.apiserver import Admission, Apiserver, ApiUse
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.etcd import Etcd, EtcdMember
+from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Corefile, CorefilePlugin, KubeadmConfig
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, Kubelet, ManifestFiles, StaticPod
-from kubectl_upgrade.model.kubeadm_config import AddOns, Corefile, CorefilePlugin, KubeadmConfig
-from kubectl_upgrade.model.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.host.certificates import Certificate, CertificateAuthority, Certificates, Identity
+from kubectl_upgrade.model.host.configuration import ComponentFlags
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import FreeSpace, Host, System
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import FreeSpace, Host, System
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
 

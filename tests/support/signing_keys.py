@@ -1,8 +1,8 @@
 """Signing keys of package repositories, and facts that contain them."""
 
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.packages import Offers
-from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
+from kubectl_upgrade.model.host.packages import Offers
+from kubectl_upgrade.model.host.repository_key import RepositoryKey, SigningKey
 from tests.support.checks import TARGET, with_host, with_system
 from tests.support.sample_facts import sample_facts
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from kubectl_upgrade.model.window import Window
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from tests.support.operator import Operator

@@ -4,11 +4,11 @@ from collections import Counter
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.facts.hosts import RECORDED
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm, Kubelet, ManifestFiles
-from kubectl_upgrade.model.packages import Packages
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.system import Host
+from kubectl_upgrade.model.host.packages import Packages
+from kubectl_upgrade.model.host.system import Host
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import objects

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from kubectl_upgrade.facts import kubeadm_config
 from kubectl_upgrade.facts.hosts import RECORDED
-from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Clock, Cluster, FactOutput, Fence, Machine, Nodes, UnitStatus
 from tests.traces.trace import Trace
 

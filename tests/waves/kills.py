@@ -16,7 +16,7 @@ from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
 
-from kubectl_upgrade.model.read_proof import without_proof
+from kubectl_upgrade.model.run.read_proof import without_proof
 from kubectl_upgrade.simulation.faults import Fault
 from tests.support.operator import assert_upgraded, leftovers
 from tests.waves.fleet import Fleet, Site

@@ -6,7 +6,6 @@ from dataclasses import fields, is_dataclass, replace
 
 import pytest
 
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import load_checked
@@ -14,6 +13,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.groups import Groups, without_names
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.text.formatting import some_of
 from tests.cli.program import run_program
 from tests.support.operator import Operator
 from tests.support.pools import NEXT, NOW

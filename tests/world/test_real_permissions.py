@@ -18,7 +18,7 @@ from kubectl_upgrade.facts.machines.progress import Group
 from kubectl_upgrade.facts.machines.trouble import rollout_trouble
 from kubectl_upgrade.model.errors import AccessError, ApiError, NodeUnreachableError
 from kubectl_upgrade.model.names import BASELINE_NAME
-from kubectl_upgrade.model.planned_machines import ClusterTopology
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planfile.plan import Plan

@@ -6,8 +6,8 @@ from hashlib import sha256
 
 import pytest
 
-from kubectl_upgrade.model.download_index import DownloadedFile
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError
+from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Fence
 from kubectl_upgrade.world.nodes import SshNodes
 from kubectl_upgrade.world.ssh import Ssh

@@ -8,7 +8,7 @@ from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import ask
 from kubectl_upgrade.model.errors import StoppedError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks import CheckResult

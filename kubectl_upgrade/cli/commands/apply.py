@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.advice.apply_command import SOME_PLAN, ApplyCommand
 from kubectl_upgrade.cli.after_apply import Outcome, run_hook_on_exit
 from kubectl_upgrade.cli.applying.perform import perform
 from kubectl_upgrade.cli.completion import runs, stages, workers
@@ -26,7 +27,6 @@ from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, noti
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.summary import print_summary
 from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_single_cluster, require_no_wave
-from kubectl_upgrade.model.apply_command import SOME_PLAN, ApplyCommand
 from kubectl_upgrade.model.errors import UpgradeError, UsageError
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, writ
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.cli.terminal.tables import write_table
 from kubectl_upgrade.model.errors import AccessError, StoppedError, UsageError
-from kubectl_upgrade.model.text import duration, several
+from kubectl_upgrade.text.formatting import duration, several
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.run import Stop
-    from kubectl_upgrade.model.records import Backup, RepairCopy
+    from kubectl_upgrade.model.run.node_records import Backup, RepairCopy
     from kubectl_upgrade.model.versions import Version
     from kubectl_upgrade.operations.stored_backups import FoundBackups, StoredBackup
     from kubectl_upgrade.world import Json, World

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from kubectl_upgrade.cli.terminal.output import Output, notify, write_data
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError, StoppedError, UpgradeError
-from kubectl_upgrade.model.text import several
 from kubectl_upgrade.operations.save_backup import NodeResult, OnDemandBackup
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Json
 
 _AGAIN = "run `kubectl upgrade-cp backups save` again"

@@ -26,7 +26,7 @@ from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_re
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import AccessError, PreflightError, UsageError
-from kubectl_upgrade.model.text import several, visible
+from kubectl_upgrade.text.formatting import several, visible
 
 if TYPE_CHECKING:
     from kubectl_upgrade.operations.plan import CheckedUpgrade

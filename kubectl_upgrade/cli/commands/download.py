@@ -13,7 +13,7 @@ from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError, StepError
-from kubectl_upgrade.model.text import duration, several
+from kubectl_upgrade.text.formatting import duration, several
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan

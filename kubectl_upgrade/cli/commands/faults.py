@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.simulation.actions import known_actions
 from kubectl_upgrade.simulation.faults import AT_EVICTIONS, HOOK_CALL, parse_fault
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.traits import actions_run
+from kubectl_upgrade.text.formatting import some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch

@@ -21,7 +21,7 @@ from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_re
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.text.formatting import several
 
 if TYPE_CHECKING:
     from kubectl_upgrade.operations.plan import CheckedUpgrade

@@ -22,7 +22,7 @@ from kubectl_upgrade.cli.terminal.output import (
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.waves.flags import Parallel, require_no_single_cluster, require_no_wave
 from kubectl_upgrade.model.errors import StepError, StoppedError, UsageError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

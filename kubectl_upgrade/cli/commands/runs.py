@@ -99,7 +99,7 @@ def _show(run: StoredRun, output: Output) -> None:
 
 def _print_plan(run: StoredRun, form: Output) -> None:
     """A file or a pipe gets exactly the recorded text."""
-    from kubectl_upgrade.model.text import escape_for_terminal
+    from kubectl_upgrade.text.formatting import escape_for_terminal
 
     if form is Output.JSON:
         raise UsageError("`runs plan` prints the plan as it was recorded, in YAML", fix="remove -o json")
@@ -118,8 +118,8 @@ def _print_plan(run: StoredRun, form: Output) -> None:
 
 def _print_output(run: StoredRun, form: Output) -> None:
     """Only the steps' output goes to stdout, so that it can be searched or saved."""
-    from kubectl_upgrade.model.text import escape_for_terminal
     from kubectl_upgrade.report.failed_steps import failed_steps, last_error
+    from kubectl_upgrade.text.formatting import escape_for_terminal
 
     steps = failed_steps(run)
     if form is not Output.TEXT:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.advice.apply_command import SOME_PLAN
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import HooksFlag, hooks_directory
 from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
@@ -16,9 +17,8 @@ from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, name_
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
 from kubectl_upgrade.cli.views.plan_review import review_text
-from kubectl_upgrade.model.apply_command import SOME_PLAN
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.advice.continuing import plan_command
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.plan_file import STDIN, is_wave
 from kubectl_upgrade.cli.repair.unfinished import close_if_ended, upgrade_or_repair
@@ -15,8 +16,7 @@ from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display, js
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_or_run
-from kubectl_upgrade.model.continuing import plan_command
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.text.formatting import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.operations.status import FirstStep, NodeStatus, Status

@@ -11,7 +11,7 @@ from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data, write_text
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.names import POLICY_KIND
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.text.formatting import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member

@@ -19,8 +19,8 @@ from kubectl_upgrade.cli.connecting.ssh_flags import ScriptSource, SshFlags, for
 from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.suggested import remember
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
+from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.world import World

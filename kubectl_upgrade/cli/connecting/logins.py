@@ -3,13 +3,13 @@
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.terminal.output import notify
+from kubectl_upgrade.decisions.failed_logins import FailedLogin, login_problems
 from kubectl_upgrade.engine.run_state.api_reachable import require_api
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.logins import FailedLogin, login_problems
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import Machine
 
 if TYPE_CHECKING:

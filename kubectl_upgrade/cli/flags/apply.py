@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.flags.workload_names import workload_names
 from kubectl_upgrade.cli.terminal.output import ProgressForm
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from kubectl_upgrade.cli.connecting.connection import hooks_directory
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.names import AFTER_APPLY
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan

@@ -9,9 +9,9 @@ import typer
 
 from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.config import Settings, config_path
-from kubectl_upgrade.model.containerd import ContainerdRelease
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.types import CONTAINERD_MINOR
+from kubectl_upgrade.model.host.containerd import ContainerdRelease
+from kubectl_upgrade.model.plan.types import CONTAINERD_MINOR
 from kubectl_upgrade.planner.options import Maintenance, Options
 
 

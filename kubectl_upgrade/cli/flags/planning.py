@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.completion import targets, waivable_checks
 from kubectl_upgrade.cli.flags.workload_names import workload_names
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import DRAIN
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.text.formatting import visible
 
 if TYPE_CHECKING:
     from kubectl_upgrade.model.versions import RequestedVersion

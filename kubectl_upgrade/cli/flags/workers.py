@@ -11,12 +11,12 @@ from kubectl_upgrade.cli import topics
 from kubectl_upgrade.cli.completion import nodes
 from kubectl_upgrade.cli.config import seconds
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.model.types import ClosingTime, TimeOfDay, TimeZone
-from kubectl_upgrade.model.window import DAYS, Window, zone_of
+from kubectl_upgrade.model.plan.types import ClosingTime, TimeOfDay, TimeZone
+from kubectl_upgrade.model.plan.window import DAYS, Window, zone_of
 from kubectl_upgrade.planner.options import PoolOptions, Selection
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.model.window import Day
+    from kubectl_upgrade.model.plan.window import Day
 
 _WINDOW = re.compile(r"(?:(?P<days>[A-Za-z,-]+) +)?(?P<from>[0-9:]+)-(?P<to>[0-9:]+) +(?P<zone>\S+)")
 _WINDOW_FIX = "such as '22:00-04:00 Europe/Berlin' or 'Mon-Thu,Sat 22:00-04:00 UTC'"

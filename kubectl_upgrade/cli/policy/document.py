@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from kubectl_upgrade.model.names import POLICY_API_VERSION, POLICY_KIND
-from kubectl_upgrade.model.types import (
+from kubectl_upgrade.model.plan.types import (
     CONTAINERD_MINOR,
     Date,
     OneOf,

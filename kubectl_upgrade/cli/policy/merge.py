@@ -17,8 +17,8 @@ from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import DRAIN
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planner.options import LabelPool, PoolLimits
+from kubectl_upgrade.text.formatting import some_of
 
 _FLAGS = frozenset(field.name for field in fields(PlanFlags))
 _ENUMS = {"on_drain_timeout": OnDrainTimeout, "os_updates": OsUpdates, "reboot": Reboot, "probe_workers": ProbeWorkers}

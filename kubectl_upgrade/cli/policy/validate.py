@@ -8,11 +8,11 @@ from kubectl_upgrade.cli.policy.read import parse_policy
 from kubectl_upgrade.cli.policy.warnings import missing_units, short_window
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.errors import PlanError, UsageError
-from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.model.plan.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.model.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import known_minors, oldest_supported, rules_for
+from kubectl_upgrade.text.formatting import duration
 
 
 def validate_policy(data: bytes, name: str) -> list[PlanWarning]:

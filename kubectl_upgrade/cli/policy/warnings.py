@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from kubectl_upgrade.cli.policy.document import Limits
 from kubectl_upgrade.cli.policy.read import PolicySource
 from kubectl_upgrade.cli.policy.rules import DURATIONS
+from kubectl_upgrade.decisions.wait_limit import DRAIN_SECONDS
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Where
-from kubectl_upgrade.model.text import duration, several
-from kubectl_upgrade.model.wait_limit import DRAIN_SECONDS
-from kubectl_upgrade.model.window import DAY_SECONDS, SECONDS_BESIDE_DRAIN
+from kubectl_upgrade.model.plan.window import DAY_SECONDS, SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.planner.options import Options, PoolLimits
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.text.formatting import duration, several
 
 
 def missing_units(source: PolicySource) -> Iterator[PlanWarning]:

@@ -3,6 +3,7 @@
 from contextlib import nullcontext
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.connecting.connection import Connection, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags
 from kubectl_upgrade.cli.repair.plan import print_findings, print_repair
@@ -10,10 +11,8 @@ from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import PreflightError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.model.text import duration
 from kubectl_upgrade.repair.apply import abort_repair, apply_repair
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.drift import leads_of
@@ -21,6 +20,7 @@ from kubectl_upgrade.repair.leads import from_kubeconfig, with_known_nodes
 from kubectl_upgrade.repair.outcome import await_outcome, require_success
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.summary import next_steps, repairs
+from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.world import World
 
 

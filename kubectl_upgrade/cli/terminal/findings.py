@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from kubectl_upgrade.cli.terminal.output import for_display
 from kubectl_upgrade.cli.terminal.wrapping import wrap_text
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.text.formatting import several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks import CheckResult

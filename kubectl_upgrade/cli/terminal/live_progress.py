@@ -16,9 +16,9 @@ from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.wrapping import wrap_message
 from kubectl_upgrade.engine.run_state.events import Estimate, Note, StageBegins, StepEnds, StepSays, TargetEnds
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import duration, escape_for_terminal, some_of
 from kubectl_upgrade.report.progress import ProgressTracker
+from kubectl_upgrade.text.formatting import duration, escape_for_terminal, some_of
+from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch

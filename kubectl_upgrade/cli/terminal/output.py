@@ -12,8 +12,8 @@ import typer
 from kubectl_upgrade.cli.terminal.suggested import complete_commands, complete_in_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import escape_for_terminal
+from kubectl_upgrade.text.formatting import escape_for_terminal
+from kubectl_upgrade.text.redaction import redacted
 
 _messages = [0]
 

@@ -27,8 +27,8 @@ from kubectl_upgrade.engine.run_state.events import (
     TargetEnds,
 )
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import duration, some_of
+from kubectl_upgrade.text.formatting import duration, some_of
+from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch

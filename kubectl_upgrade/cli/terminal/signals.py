@@ -15,7 +15,7 @@ from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import FAILURE_SECONDS, LONGEST_SECONDS, Silence
 from kubectl_upgrade.cli.terminal.start_time import seconds_since_start
 from kubectl_upgrade.model.errors import AccessError, StoppedError, TerminatedError, UpgradeError
-from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.world.pending import Wait, open_waits
 
 if TYPE_CHECKING:

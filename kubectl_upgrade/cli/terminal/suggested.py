@@ -11,7 +11,7 @@ from shlex import quote
 from typing import Any
 
 from kubectl_upgrade.cli.terminal.wrapping import KUBECTL
-from kubectl_upgrade.model.redaction import MASK, redacted
+from kubectl_upgrade.text.redaction import MASK, redacted
 
 _PLAIN_KUBECTL = rf"(?<![\w/-]){KUBECTL}(?= (?!upgrade-cp|--context N)[a-z-][\w-]* )"
 _COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|{_PLAIN_KUBECTL}")

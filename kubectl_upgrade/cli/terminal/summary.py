@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
-from kubectl_upgrade.model.text import duration, natural_sort_key, several, some_of
+from kubectl_upgrade.text.formatting import duration, natural_sort_key, several, some_of
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import History

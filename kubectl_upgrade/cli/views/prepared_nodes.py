@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from kubectl_upgrade.cli.new_plan_advice import with_plan_command
 from kubectl_upgrade.model.errors import StoppedError
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.operations.prepare import Preparation, Prepared, stages_to_prepare
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.text.formatting import some_of
 
 
 def with_prepared_stages(plan: Plan) -> Plan:

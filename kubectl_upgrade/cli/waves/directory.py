@@ -12,9 +12,9 @@ from kubectl_upgrade.cli.plan_file import plan_bytes
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.model.errors import PlanError, UsageError
-from kubectl_upgrade.model.text import natural_sort_key, several, some_of
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 type Load = Callable[[bytes, str], Plan]
 # gets each valid plan with the bytes of its file

@@ -13,6 +13,7 @@ from importlib import import_module
 from pathlib import Path
 from shlex import quote
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.digest import require_digest
@@ -27,7 +28,6 @@ from kubectl_upgrade.cli.waves.runner import Runner, write_line
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
 from kubectl_upgrade.engine.campaigns.campaign import Campaign
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import (
     OutageError,
     PlanError,
@@ -37,12 +37,12 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     UsageError,
 )
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply, needs_prepare
 from kubectl_upgrade.operations.wave_state import ClusterState
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.plan_warnings.risks import risks
+from kubectl_upgrade.text.formatting import several, some_of
+from kubectl_upgrade.text.redaction import redacted
 
 _USED_BY_CHILDREN = (
     "cli.terminal.progress",

@@ -14,9 +14,9 @@ from kubectl_upgrade.cli.terminal.silence import LONGEST_SECONDS
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
 from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.directory import Member, Wave
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.operations.wave_queue import WaveQueue
 from kubectl_upgrade.operations.wave_state import ClusterState
+from kubectl_upgrade.text.formatting import several, some_of
 
 # how long a signal may go unnoticed
 _TICK_SECONDS = 0.1

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, TextIO
 
 from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.terminal.wrapping import columns_of
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import escape_for_terminal, several
+from kubectl_upgrade.text.formatting import escape_for_terminal, several
+from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave

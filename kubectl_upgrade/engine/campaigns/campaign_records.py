@@ -8,10 +8,10 @@ from kubectl_upgrade.engine.run_state.campaign_state import CampaignState, appro
 from kubectl_upgrade.engine.run_state.last_apply import state_of_stop
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.comparison import Comparison
 from kubectl_upgrade.model.errors import ApiError, LockedError, UpgradeError
-from kubectl_upgrade.model.redaction import redacted
+from kubectl_upgrade.model.run.comparison import Comparison
 from kubectl_upgrade.planfile.plan import digest
+from kubectl_upgrade.text.redaction import redacted
 
 _MESSAGE_LENGTH = 300
 

@@ -7,7 +7,7 @@ from kubectl_upgrade.engine.run_state.campaign_state import Campaign, approval_f
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.model.errors import OutageError
-from kubectl_upgrade.model.text import several, some_of, visible
+from kubectl_upgrade.text.formatting import several, some_of, visible
 from kubectl_upgrade.workloads.left_down import not_recovered
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.read_snapshot import read_snapshot

@@ -2,6 +2,8 @@
 
 from functools import partial
 
+from kubectl_upgrade.advice.continuing import where_the_plan_is
+from kubectl_upgrade.advice.lost_nodes import abort_without
 from kubectl_upgrade.engine.cleanup.after_abort import report_remaining_state
 from kubectl_upgrade.engine.cleanup.clean_up import (
     announce_ending,
@@ -34,12 +36,10 @@ from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import retry_api, run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Run, open_run, take_lock
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.continuing import where_the_plan_is
 from kubectl_upgrade.model.errors import AccessError, StepError, StoppedError, UpgradeError, UsageError
-from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import stage_targets

@@ -5,26 +5,26 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from kubectl_upgrade.advice.continuing import plan_command
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.add_ons import read_kube_proxy
 from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.apiserver import Apiserver
-from kubectl_upgrade.model.continuing import plan_command
+from kubectl_upgrade.model.cluster.apiserver import Apiserver
+from kubectl_upgrade.model.cluster.etcd import Etcd
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, PreflightError
-from kubectl_upgrade.model.etcd import Etcd
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import natural_sort_key, some_of
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.backups import backups_of, choose_backups
 from kubectl_upgrade.planner.plan_again import plan_again
 from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 from kubectl_upgrade.world import World
 
 

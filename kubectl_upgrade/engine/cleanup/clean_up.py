@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 
+from kubectl_upgrade.advice.lost_nodes import abort_without
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
 from kubectl_upgrade.engine.gates.leaving import wait_while_not_ready
 from kubectl_upgrade.engine.gates.node_records import remove_records
@@ -16,11 +17,10 @@ from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.engine.try_pod.scheduling import delete_test_pods
 from kubectl_upgrade.facts.nodes import node_object, read_node, read_nodes
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
-from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.base import Step

@@ -4,6 +4,8 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from functools import partial
 
+from kubectl_upgrade.advice.lost_nodes import abort_without
+from kubectl_upgrade.decisions.kept_settings import is_in_api
 from kubectl_upgrade.engine.remote.actions import ActionRunner, newest_attempt, unit_stem
 from kubectl_upgrade.engine.remote.fences import fence_node
 from kubectl_upgrade.engine.resume.evidence import Traces
@@ -15,12 +17,9 @@ from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.kept_settings import is_in_api
-from kubectl_upgrade.model.lost_nodes import abort_without
-from kubectl_upgrade.model.planned_machines import ClusterTopology, MachineDeployment
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION, etcd_pin
 from kubectl_upgrade.planfile.ids import StepId
@@ -34,6 +33,7 @@ from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
 from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.retired import RetiredStep
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, WholeCluster, machine
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 
 _VIA_OWN = KubeletViaOwnApiserver()

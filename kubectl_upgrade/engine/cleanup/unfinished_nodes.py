@@ -3,15 +3,15 @@
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import AccessError, NodeSkippedError, NotFoundError, StepError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.targets import Target, Worker
 from kubectl_upgrade.steps.traits import restarts_kubelet
+from kubectl_upgrade.text.formatting import some_of
 
 LEFT, REPLACED = "has left the cluster", "was replaced after the plan was created"
 # how long to retry when asking the API whether a failed worker still exists

@@ -10,8 +10,8 @@ from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm, ManifestFiles
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.node_records import RunRecord
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT, REVERT_REPLACEMENT
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 

@@ -16,12 +16,12 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.downtime import Downtime, Span
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError
-from kubectl_upgrade.model.excuse import Excuse
 from kubectl_upgrade.model.names import BASELINE_NAME, BASELINE_PATH, LOCK_COLLECTION, LOCK_NAME
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.downtime import Downtime, Span
+from kubectl_upgrade.model.run.excuse import Excuse
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.excuses.uncounted import SHORTENED_BASELINE
 from kubectl_upgrade.workloads.health import Baseline, BaselineEntry, Workload
 from kubectl_upgrade.world import Cluster

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from functools import partial
 from operator import attrgetter
 
+from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
 from kubectl_upgrade.engine.gates.leaving import wait_while_leaving, watch_nodes
@@ -12,9 +13,8 @@ from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StepError, awaiting
-from kubectl_upgrade.model.lost_nodes import DELETE_NODE
-from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.world.polling import Polls

@@ -7,8 +7,8 @@ from functools import partial
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods import moving_pod
 from kubectl_upgrade.facts.shapes import PodShape
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.nodes import MovingPod
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.workloads.health import STATEFUL_SET
 from kubectl_upgrade.world import Json
 

@@ -1,13 +1,13 @@
 """The condition for stopping a control plane node: etcd and the other API servers keep working without it."""
 
 from kubectl_upgrade.checks.other_upgrades import mark_of_others
+from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World

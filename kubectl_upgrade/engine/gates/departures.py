@@ -13,11 +13,11 @@ from kubectl_upgrade.engine.resume.evidence import disrupted_since
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.excuse import Excuse
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.excuses.departures import Departure, after_stop, judge_departure
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import NODE, Health, Workload

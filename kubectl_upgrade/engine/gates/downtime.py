@@ -8,9 +8,9 @@ from dataclasses import replace
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.downtime import Downtime, Span, as_stored
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.downtime import Downtime, Span, as_stored
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads.health import Baseline, Workload

@@ -12,9 +12,9 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.resume.evidence import read_phase
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import NodeObject
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.base import Step

@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.model.cluster.nodes import Pdb
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import Pdb
-from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.delays import pods_by_budget
 from kubectl_upgrade.steps.draining.drain import UncordonNode
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.workloads.holds import blocking_operator
 from kubectl_upgrade.world.polling import Polls
 

@@ -9,7 +9,7 @@ from typing import Any
 from kubectl_upgrade.engine.gates import baseline_store
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.excuse import Excuse
+from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.steps.traits import restarts_static_pods
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import STATIC_POD, Baseline

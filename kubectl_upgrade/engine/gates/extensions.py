@@ -6,9 +6,9 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.controllers import read_controller
 from kubectl_upgrade.facts.declared_times import probe_seconds, run_seconds, stop_seconds
 from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move
+from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.window import Window
-from kubectl_upgrade.model.workloads import JOB, RUNNER, Controllers
+from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import WaitMachine

@@ -15,8 +15,8 @@ from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.inventory import ControlPlane
 from kubectl_upgrade.model.names import RUN_LABEL
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.targets import Managed, Worker

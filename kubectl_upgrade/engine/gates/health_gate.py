@@ -21,14 +21,14 @@ from kubectl_upgrade.engine.gates.undrained_pods import compare_undrained_pods
 from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.model.excuse import Excuse, Kind
-from kubectl_upgrade.model.local_volumes import is_named
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.workloads.coincidences import after_one_disruption
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, evicted_pods, scaled_down

@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.shapes import LeaseShape
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.text import natural_sort_key, some_of
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.polling import Polls
 

@@ -11,13 +11,13 @@ from http import HTTPStatus
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.apiserver import KubeletAnswer
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.cluster.apiserver import KubeletAnswer
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.targets import machine
+from kubectl_upgrade.text.formatting import some_of, visible
+from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.workloads.health import KUBELET_CONNECTION
 from kubectl_upgrade.workloads.regressions import Regression
 

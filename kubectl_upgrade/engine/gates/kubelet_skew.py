@@ -5,9 +5,9 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods import read_static_pods
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
 from kubectl_upgrade.planfile.plan import Hop
+from kubectl_upgrade.text.formatting import some_of
 
 
 async def require_supported_kubelets(run: Run, hop: Hop) -> None:

@@ -7,10 +7,10 @@ from functools import partial
 from kubectl_upgrade.engine.resume.evidence import disrupted_since
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.health import NODE, Health
 from kubectl_upgrade.world.polling import Polls
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.excused import note_excuses, report_excuse, scope_of
 from kubectl_upgrade.engine.gates.kubelet_access import lost_kubelet_access
@@ -22,13 +23,12 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.raw_objects import namespaced_name
+from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.wait_limit import WaitLimit
-from kubectl_upgrade.model.workloads import JOB
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import unread_custom_owner, unreplaced_job
 from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Owner, Workload

@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import ConflictError, NotFoundError
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.node_record import NodeRecord
 from kubectl_upgrade.workloads.other_owners import CustomOwner

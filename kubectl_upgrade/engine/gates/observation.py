@@ -4,7 +4,7 @@ from datetime import datetime
 from math import ceil
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode

@@ -6,8 +6,8 @@ from typing import Annotated
 import msgspec
 
 from kubectl_upgrade.engine.gates.snapshot_store import pack, unpack
-from kubectl_upgrade.model.downtime import Downtime, as_stored
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run.downtime import Downtime, as_stored
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import Workload
 
 # what the baseline leaves of the 256 KiB that the API server allows for an object's annotations

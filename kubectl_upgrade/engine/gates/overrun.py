@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import UpgradeError
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.steps.base import Step
 
 

@@ -7,14 +7,14 @@ from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswe
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.kept_pods import read_kept_pods, with_gpu_access
 from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.cluster.kept_pods import PRESSURE_SECONDS, KubeletRestart
 from kubectl_upgrade.model.errors import ApiError, NodeSkippedError, StepError
-from kubectl_upgrade.model.kept_pods import PRESSURE_SECONDS, KubeletRestart
-from kubectl_upgrade.model.text import some_of, visible
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.kubelet import KubeletViaOwnApiserver
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.text.formatting import some_of, visible
 
 _EVERY_SECONDS = 10
 

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import takewhile
 
 from kubectl_upgrade.causes.last_warning import last_warnings
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.engine.gates.excused import note_failures
 from kubectl_upgrade.engine.gates.leaving import WatchedNodes, watch_nodes
 from kubectl_upgrade.engine.gates.node_records import NodeRecords
@@ -18,8 +19,7 @@ from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import AccessError, StepError
-from kubectl_upgrade.model.text import some_of, visible
-from kubectl_upgrade.model.wait_limit import WaitLimit
+from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.workloads.health import STATIC_POD, Workload
 from kubectl_upgrade.workloads.regressions import Regression
 

@@ -7,9 +7,9 @@ from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
 from kubectl_upgrade.engine.gates.changed_images import record_changed_images
 from kubectl_upgrade.engine.gates.downtime import follow_readiness, update_outages
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.comparison import Comparison, Problem
-from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.comparison import Comparison, Problem
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.comparison import compare
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import evicted_pods

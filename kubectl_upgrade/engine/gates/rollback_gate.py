@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.control_plane import RestoreControlPlane
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Machine
 
 

@@ -9,7 +9,7 @@ from itertools import accumulate, pairwise
 
 import msgspec
 
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.snapshot import FAILURES, PLACEMENTS, RESTARTS, Placement, Snapshot, State, Subject
 
 # limits decompression: anyone who can write the Lease could otherwise store data that expands a thousandfold

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.targets import StageTarget

@@ -4,10 +4,10 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import AccessError, PreflightError
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planner.plan_again import plan_again
+from kubectl_upgrade.text.formatting import some_of
 
 
 async def record_unplanned_workers(run: Run) -> None:

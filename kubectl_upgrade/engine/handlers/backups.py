@@ -7,7 +7,7 @@ from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.etcd import BackupEtcd

@@ -8,13 +8,13 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.facts.hosts.packages import changed_files_question
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, lost_edit
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, lost_edit
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.package_families import BINARY
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.containerd import ContainerdStep
 from kubectl_upgrade.steps.targets import machine
+from kubectl_upgrade.text.formatting import some_of
 
 
 async def protect_kubelet_unit(call: StepCall[Step]) -> None:

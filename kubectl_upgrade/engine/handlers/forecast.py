@@ -16,14 +16,14 @@ from kubectl_upgrade.forecast.drains import Drains, DrainStage, evaluate_drains
 from kubectl_upgrade.forecast.need import cannot_block
 from kubectl_upgrade.forecast.result import Forecast, Kind
 from kubectl_upgrade.forecast.webhooks import with_webhook_deadlocks
+from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
-from kubectl_upgrade.model.local_volumes import is_named
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Fence, Machine, World
 
 _BLOCKING: tuple[Kind, ...] = ("deadlock", "outage")

@@ -10,9 +10,9 @@ from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of

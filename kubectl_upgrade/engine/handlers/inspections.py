@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.remote.inspect import inspect
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.base import Step

@@ -4,12 +4,12 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_of_hop
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import PullImages
 from kubectl_upgrade.steps.targets import machine
+from kubectl_upgrade.text.formatting import some_of
 
 
 async def confirm_images(drain: StepCall[Step]) -> None:

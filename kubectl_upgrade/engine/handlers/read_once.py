@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.model.read_proof import PROOF, PROOF_PREFIX
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.read_proof import PROOF, PROOF_PREFIX
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.steps.base import Action, Step
 
 

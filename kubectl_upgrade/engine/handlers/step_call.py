@@ -19,8 +19,8 @@ from kubectl_upgrade.engine.run_state.published_progress import progress_of
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswered
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import ApiError, UpgradeError
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget

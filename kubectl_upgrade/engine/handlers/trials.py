@@ -10,9 +10,9 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, r
 from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.journal_entry import events_of
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.journal_entry import events_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.binaries import Trial

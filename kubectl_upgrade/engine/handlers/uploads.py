@@ -9,12 +9,11 @@ from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.nodes import read_node
-from kubectl_upgrade.model.download_index import DEPENDENCIES, KUBERNETES_BINARIES, DownloadedFile, DownloadIndex
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import NodeUnreachableError, StepError, StoppedError, UsageError
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.model.host.download_index import DEPENDENCIES, KUBERNETES_BINARIES, DownloadedFile, DownloadIndex
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan
@@ -25,6 +24,7 @@ from kubectl_upgrade.steps.binaries import FetchPackages
 from kubectl_upgrade.steps.etcd import PullEtcd
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Downloads, Fence, World
 
 

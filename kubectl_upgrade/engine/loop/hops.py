@@ -16,11 +16,11 @@ from kubectl_upgrade.engine.loop.step_table import handlings_of
 from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.model.errors import StepError, StoppedError
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import stage_targets, targets_of
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
+from kubectl_upgrade.text.formatting import some_of
 
 
 async def run_stages(run: Run, absent: frozenset[str], limits: Limits) -> None:

@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
 from kubectl_upgrade.planfile.targets import StageTarget

@@ -13,8 +13,8 @@ from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.read_proof import without_proof
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.read_proof import without_proof
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.steps.targets import machine

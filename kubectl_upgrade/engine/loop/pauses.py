@@ -7,11 +7,11 @@ from kubectl_upgrade.engine.loop.soak import describe_soak, soak
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.cluster.kubeadm_config import LONGEST_EMULATION
 from kubectl_upgrade.model.errors import StoppedError
-from kubectl_upgrade.model.kubeadm_config import LONGEST_EMULATION
-from kubectl_upgrade.model.text import duration
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import Hop, Stage
+from kubectl_upgrade.text.formatting import duration
 
 
 def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:

@@ -8,11 +8,11 @@ from functools import partial
 
 from kubectl_upgrade.engine.gates.health_gate import observe_health
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.workloads.replicas import instance
 
 _SLICE_SECONDS = 5.0

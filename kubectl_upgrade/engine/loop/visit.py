@@ -21,10 +21,10 @@ from kubectl_upgrade.engine.run_state.published_progress import progress_of
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, StepError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.records import NOTHING_RAN
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.node_records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.restart_steps import steps_of_restart

@@ -1,14 +1,14 @@
 """Verifies that a plan's uploads are possible, and reach every node. A run that has begun only gets warnings."""
 
 from kubectl_upgrade.engine.handlers.uploads import downloads_of
-from kubectl_upgrade.model.download_index import VerifiedDownloads
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.download_index import VerifiedDownloads
 from kubectl_upgrade.planfile.drift import Drifts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
 from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 
 

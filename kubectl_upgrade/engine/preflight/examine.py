@@ -4,9 +4,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from kubectl_upgrade.advice.lost_nodes import abort_without
 from kubectl_upgrade.checks import CHECKS, CheckResult, blockers, run_checks
 from kubectl_upgrade.checks.base import Finding, Level, systems
 from kubectl_upgrade.checks.grouping import grouped_results
+from kubectl_upgrade.decisions.clocks import ClockOffset, skew
+from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.engine.preflight.downloads import check_workers_without_uploads, verify_downloads
 from kubectl_upgrade.engine.preflight.unlisted_settings import require_listed_settings
 from kubectl_upgrade.engine.resume.evidence import Traces
@@ -28,14 +31,10 @@ from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
 from kubectl_upgrade.facts.pod_images import read_pod_images
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.clocks import ClockOffset, skew
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.inventory import PoolNode
-from kubectl_upgrade.model.logins import control_plane_login_error
-from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.plan.inventory import PoolNode
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.drift import Drifts, drift_of
 from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
@@ -48,6 +47,7 @@ from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.maintenance import InstallUpdates
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, WholeCluster
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import Machine, World
 
 # these checks may fail on a node that the run is upgrading; the run's own waits verify the node afterwards

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.names import LOCK_NAME, PROBE_NAME, RESULTS_NAME
-from kubectl_upgrade.model.planned_machines import MachineDeployment
+from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Permission
 from kubectl_upgrade.world import Cluster, Json

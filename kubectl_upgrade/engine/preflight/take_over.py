@@ -4,17 +4,17 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.engine.remote.fences import run_records
 from kubectl_upgrade.engine.remote.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import TYPED_RUN_ID
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.targets import Worker, machine

@@ -1,12 +1,11 @@
 """Refuses a plan if kubeadm would overwrite settings that it does not list, and that no later step would protect."""
 
+from kubectl_upgrade.decisions.kept_settings import changed_objects, is_in_api, is_somebodys
 from kubectl_upgrade.facts.gather import ask_others_for_objects
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
-from kubectl_upgrade.model.configuration import KubeletSettings
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.kept_settings import changed_objects, is_in_api, is_somebodys
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.older_formats.findings import regenerated_fields
 from kubectl_upgrade.planfile.plan import Plan
@@ -15,6 +14,7 @@ from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmApply, KubeadmUpgrade
 from kubectl_upgrade.steps.kubelet import PrepareKubelet
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 
 

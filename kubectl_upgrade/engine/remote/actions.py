@@ -19,12 +19,12 @@ from kubectl_upgrade.engine.remote.stop_requests import forwarding_stop
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.awaited import Awaited
-from kubectl_upgrade.model.ended_work import DISPOSABLE_ACTIONS, ENDED_BY_NODE, ENDED_ON_REQUEST, STOPPABLE_ACTIONS
 from kubectl_upgrade.model.errors import NodeBusyError, NodeUnreachableError, StepError, StoppedError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.ended_work import DISPOSABLE_ACTIONS, ENDED_BY_NODE, ENDED_ON_REQUEST, STOPPABLE_ACTIONS
+from kubectl_upgrade.model.run.node_records import RunRecord
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action

@@ -13,9 +13,9 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.names import NAMESPACE, REPAIR_RUN_SUFFIX
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.world import KnownRun, Machine, World
 
 

@@ -28,11 +28,11 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import some_of, visible
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.world import FactOutput, Json, Machine, World
 
 # for each of the pods, the nodes and the diagnostics, so that an API server that hangs cannot hide a node's error

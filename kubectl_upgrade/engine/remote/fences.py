@@ -5,13 +5,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
+from kubectl_upgrade.advice.lost_nodes import abort_without
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import (
     AccessError,
     ConflictError,
@@ -22,15 +23,14 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
 )
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.lost_nodes import abort_without
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, EPOCH_ANNOTATION, RUN_LABEL
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.records import RunRecord
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Fence, Machine, World
 
 

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.cluster.etcd import etcd_version
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Machine, Nodes
 
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.remote.member_health import MemberHealth, read_membe
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.pending import track_wait

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from math import inf
 from typing import Literal
 
+from kubectl_upgrade.decisions.quorum import apiserver_problem
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.quorum import apiserver_problem
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.world import Clock, Machine, Nodes
 

@@ -4,8 +4,8 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run.tagged_lines import Tag
+from kubectl_upgrade.text.formatting import visible
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 _LAST_LINES = 20

@@ -5,11 +5,11 @@ from contextlib import suppress
 from datetime import datetime
 from functools import partial
 
+from kubectl_upgrade.advice.lost_nodes import DELETE_NODE, abort_without
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError
-from kubectl_upgrade.model.lost_nodes import DELETE_NODE, abort_without
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import node_targets

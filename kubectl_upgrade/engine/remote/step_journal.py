@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, Watch
 from kubectl_upgrade.engine.run_state.history import History
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.names import RUNS_OUTPUT
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World
 

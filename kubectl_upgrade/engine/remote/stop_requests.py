@@ -6,9 +6,9 @@ from contextlib import asynccontextmanager, suppress
 
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Stop
-from kubectl_upgrade.model.ended_work import DISPOSABLE_ACTIONS
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.records import UnitRecord
+from kubectl_upgrade.model.run.ended_work import DISPOSABLE_ACTIONS
+from kubectl_upgrade.model.run.node_records import UnitRecord
 from kubectl_upgrade.world import Fence, Machine, World
 
 # how long a client that is terminated tries to reach the node

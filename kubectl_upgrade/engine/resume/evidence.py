@@ -14,10 +14,10 @@ from kubectl_upgrade.engine.resume.phase import Evidence, Phase, phase_of
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RECORD_ANNOTATION, RUN_LABEL
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of

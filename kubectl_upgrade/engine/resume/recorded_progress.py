@@ -7,8 +7,8 @@ from kubectl_upgrade.engine.remote.fences import worked_on
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.model.facts import Facts, HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.records import RunRecord
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan

@@ -7,7 +7,7 @@ refused connection does. This module therefore imports none of them.
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.names import NAMESPACE, PLAN_REPAIR
-from kubectl_upgrade.model.text import several
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import World
 
 # how long commands about a run keep trying: a run on another machine may be restarting the API server

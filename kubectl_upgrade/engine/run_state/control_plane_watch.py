@@ -11,7 +11,7 @@ from math import inf
 from kubectl_upgrade.causes import Cause, first_cause
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.health import STATIC_PODS
+from kubectl_upgrade.model.host.health import STATIC_PODS
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.world import Machine, World

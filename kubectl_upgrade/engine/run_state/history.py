@@ -12,13 +12,13 @@ from sys import intern
 from kubectl_upgrade.engine.run_state.last_apply import LastApply, short_reason
 from kubectl_upgrade.engine.run_state.measurements import Measurements
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.comparison import Comparison, Problem
-from kubectl_upgrade.model.downtime import Downtime
-from kubectl_upgrade.model.journal_entry import Entry, decode_entries, encode_entry
-from kubectl_upgrade.model.lost_data import Losses
-from kubectl_upgrade.model.overruns import Overruns
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.comparison import Comparison, Problem
+from kubectl_upgrade.model.run.downtime import Downtime
+from kubectl_upgrade.model.run.journal_entry import Entry, decode_entries, encode_entry
+from kubectl_upgrade.model.run.lost_data import Losses
+from kubectl_upgrade.model.run.overruns import Overruns
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StageId, StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.world import Clock, Journal, Json

@@ -8,7 +8,7 @@ from typing import Literal
 
 import msgspec
 
-from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError, WindowClosedError
 
 _REASON_LENGTH = 300

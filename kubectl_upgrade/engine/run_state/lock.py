@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 
 import msgspec
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
+from kubectl_upgrade.advice.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
-from kubectl_upgrade.model.apply_command import ApplyCommand
-from kubectl_upgrade.model.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
 from kubectl_upgrade.world import Cluster, Fence, Json

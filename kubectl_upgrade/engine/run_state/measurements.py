@@ -6,7 +6,7 @@ from datetime import datetime
 from itertools import pairwise
 from typing import Literal
 
-from kubectl_upgrade.model import journal_event
+from kubectl_upgrade.model.run import journal_event
 
 type Kind = Literal["reads", "writes"]
 type Reason = Literal[

@@ -1,7 +1,7 @@
 """Shares one list of all Nodes between many callers."""
 
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import World
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, cast
 
+from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.engine.run_state.control_plane_watch import ControlPlaneWatch
@@ -14,16 +15,15 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
-from kubectl_upgrade.model import journal_event
-from kubectl_upgrade.model.apply_command import ApplyCommand
+from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
-from kubectl_upgrade.model.local_volumes import Consent
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage, digest
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.steps.base import Act, Condition, StepContext
 from kubectl_upgrade.steps.targets import Target, machine
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, Machine, World

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.try_pod.scheduling import NoPodError, PodScheduling,
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 

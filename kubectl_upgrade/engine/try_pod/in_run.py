@@ -13,7 +13,7 @@ from kubectl_upgrade.engine.try_pod.runner import PodTestRunner
 from kubectl_upgrade.engine.try_pod.scheduling import PodScheduling
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.targets import Worker

@@ -21,17 +21,17 @@ from kubectl_upgrade.engine.try_pod.scheduling import (
     UnschedulableError,
 )
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import AccessError, StepError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.text import several
-from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.host.try_pod import PodTest
+from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PARALLEL
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.targets import WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.text.formatting import several
 
 # a control plane gets only one pod, and the client does not know how slow the machine is
 _START_SECONDS = 180

@@ -6,9 +6,9 @@ Neither is enough alone: a policy may isolate the test pod, and an unready CNI p
 from collections.abc import Iterable, Iterator, Mapping
 
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart
-from kubectl_upgrade.model.network import PodNetwork
-from kubectl_upgrade.model.text import natural_sort_key, some_of
+from kubectl_upgrade.model.cluster.network import PodNetwork
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 
 # the errors of so many nodes are quoted
 _QUOTED = 3

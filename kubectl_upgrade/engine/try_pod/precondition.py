@@ -12,17 +12,17 @@ from kubectl_upgrade.engine.try_pod.more_tests import check_earlier_baselines, t
 from kubectl_upgrade.engine.try_pod.network import by_node, network_warnings, without_network
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart, PodStarts
 from kubectl_upgrade.facts.network import read_pod_network
+from kubectl_upgrade.model.cluster.network import PodNetwork
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError, PreflightError, StepError
-from kubectl_upgrade.model.inventory import ControlPlane
-from kubectl_upgrade.model.network import PodNetwork
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of, targets_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.text.formatting import visible
 
 # so many nodes get a second pod before the run stops, and so many errors are quoted
 _FEW = 3

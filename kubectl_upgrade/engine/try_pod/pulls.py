@@ -16,14 +16,14 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.api_pod import sandbox_image, scheduled_pod
 from kubectl_upgrade.engine.try_pod.manifest import CONTAINER
 from kubectl_upgrade.engine.try_pod.scheduling import NoPodError, UnschedulableError
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.errors import ApiError, StepError
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import visible
+from kubectl_upgrade.model.run import journal_event
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Json
 
 # A pull that works takes seconds. One that fails may first wait for the timeout of each mirror.

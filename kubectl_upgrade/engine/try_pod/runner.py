@@ -21,12 +21,12 @@ from kubectl_upgrade.engine.try_pod.scheduling import (
 from kubectl_upgrade.facts.hosts.try_pod import pod_test
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, awaiting
-from kubectl_upgrade.model.tagged_lines import Tag
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.host.try_pod import PodTest
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
+from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Json, Machine, Nodes
 
 # node/helper.sh accepts fewer than 100 arguments

@@ -19,17 +19,17 @@ from kubectl_upgrade.engine.try_pod.scheduling import (
     scheduler_message,
 )
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.facts import HostFacts
-from kubectl_upgrade.model.text import duration, visible
-from kubectl_upgrade.model.try_pod import PodTest
+from kubectl_upgrade.model.host.try_pod import PodTest
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.traits import is_a
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
+from kubectl_upgrade.text.formatting import duration, visible
 
 # after a restart, the scheduler has to win its election, fill its caches, and work through its queue
 _SECONDS = 300

@@ -12,8 +12,8 @@ from kubectl_upgrade.engine.try_pod.manifest import NAME_PREFIX, pod_name
 from kubectl_upgrade.facts.pods import UNFINISHED, is_test_pod, must_move
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError, StepError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE, TEST_POD_NAMESPACES
-from kubectl_upgrade.model.redaction import redacted
-from kubectl_upgrade.model.units import amount
+from kubectl_upgrade.text.redaction import redacted
+from kubectl_upgrade.text.units import amount
 from kubectl_upgrade.world import Clock, Cluster, Json
 
 # for the test pod, and two more for pods that are being scheduled

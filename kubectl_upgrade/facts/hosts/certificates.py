@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 from ipaddress import ip_address
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.certificates import Certificate, CertificateAuthority, Certificates
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.certificates import Certificate, CertificateAuthority, Certificates
+from kubectl_upgrade.text.parse_errors import ParseError
 
 
 @parser

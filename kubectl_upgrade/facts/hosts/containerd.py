@@ -3,9 +3,9 @@
 import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.containerd import Containerd, RemovedSetting
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.containerd import Containerd, RemovedSetting
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.parse_errors import ParseError
 
 
 @parser

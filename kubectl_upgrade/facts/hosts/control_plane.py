@@ -6,13 +6,13 @@ from http import HTTPStatus
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.pods import MIRROR, static_pod
-from kubectl_upgrade.model.apiserver import Apiserver, ApiUse, ConnectionHold, DeprecatedApi, KubeletAnswer
-from kubectl_upgrade.model.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
+from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse, ConnectionHold, DeprecatedApi, KubeletAnswer
+from kubectl_upgrade.model.cluster.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.parse_errors import ParseError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.parse_errors import ParseError
 from kubectl_upgrade.world import Json
 
 # etcdserverpb.AlarmType

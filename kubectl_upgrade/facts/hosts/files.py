@@ -12,7 +12,7 @@ from typing import Any
 
 from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 # what follows the target in the name of a patch (parseFilename in cmd/kubeadm/app/util/patches/patches.go)
 _PATCH_NAME = r"[^.+]*(?:\+(?P<type>json|merge|strategic))?.*\.(?:json|yaml)"

@@ -8,9 +8,9 @@ from typing import Any
 from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches, patches
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.manifests import container_of
-from kubectl_upgrade.model.configuration import ComponentFlags, component_flags, settings
+from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _FLAG = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 

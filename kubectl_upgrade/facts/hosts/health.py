@@ -6,8 +6,8 @@ from datetime import datetime
 from typing import cast, get_args
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.health import CHAIN, Failure, Health, Link, LogLine, State
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.health import CHAIN, Failure, Health, Link, LogLine, State
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _LONGEST_LINE = 1200
 

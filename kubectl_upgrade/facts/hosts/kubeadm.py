@@ -3,12 +3,12 @@
 from typing import Literal
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.configuration import ConfiguredPaths
-from kubectl_upgrade.model.endpoint import host_and_port, join_host_port
+from kubectl_upgrade.model.cluster.endpoint import host_and_port, join_host_port
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Kubeadm
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.configuration import ConfiguredPaths
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.parse_errors import ParseError
 from kubectl_upgrade.world.bundle import ARGUMENT
 
 

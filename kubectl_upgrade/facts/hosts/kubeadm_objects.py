@@ -4,10 +4,10 @@ import json
 import re
 from typing import Any
 
+from kubectl_upgrade.decisions.kept_settings import ABSENT
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.rendered import displayed_values
-from kubectl_upgrade.model.configuration import Difference
-from kubectl_upgrade.model.kept_settings import ABSENT
+from kubectl_upgrade.model.host.configuration import Difference
 from kubectl_upgrade.world import Json
 
 # field managers that are not users: kubeadm, and the components that write defaults and annotations

@@ -9,11 +9,11 @@ from kubectl_upgrade.facts.hosts.files import kubelet_patches, parsed_document
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
 from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
 from kubectl_upgrade.facts.kubelet_config import fields
-from kubectl_upgrade.model.configuration import Difference, KubeletSettings
-from kubectl_upgrade.model.endpoint import EndpointSeen
+from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Kubelet
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.parse_errors import ParseError
 
 # older versions of kubeadm do not find it in a dry run
 _NODE_SPECIFIC = frozenset({"containerRuntimeEndpoint"})

@@ -7,8 +7,8 @@ from typing import Any
 from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.kubelet_config import image_verification
-from kubectl_upgrade.model.kubelet_config import KubeletConfig, ManagerState, Setting
-from kubectl_upgrade.model.parse_errors import ParseError
+from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, ManagerState, Setting
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _WORD = re.compile(r"[A-Za-z]{1,16}")
 # flag → the field that it overrides

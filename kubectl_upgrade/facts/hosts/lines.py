@@ -4,8 +4,8 @@ import re
 from collections.abc import Callable
 from functools import wraps
 
-from kubectl_upgrade.model.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 from kubectl_upgrade.world import FactOutput
 
 # a file in base64, which may hold secrets

@@ -6,9 +6,8 @@ from typing import Literal
 
 from kubectl_upgrade.facts.hosts.certificates import common_name
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.certificates import Identity
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.system import (
+from kubectl_upgrade.model.host.certificates import Identity
+from kubectl_upgrade.model.host.system import (
     PROGRAMS_FOLDER,
     Boot,
     CgroupV1,
@@ -19,6 +18,7 @@ from kubectl_upgrade.model.system import (
     PackageLock,
     System,
 )
+from kubectl_upgrade.text.parse_errors import ParseError
 
 
 @parser

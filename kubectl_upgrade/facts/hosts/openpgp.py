@@ -8,8 +8,8 @@ from base64 import b64decode
 from collections.abc import Iterator, Sequence
 from hashlib import sha1
 
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.repository_key import SigningKey
+from kubectl_upgrade.model.host.repository_key import SigningKey
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _SIGNATURE, _PRIMARY_KEY, _SUBKEY = 2, 6, 14
 _CREATED, _KEY_LIFETIME, _ISSUER, _KEY_FLAGS, _ISSUER_FINGERPRINT = 2, 9, 16, 27, 33

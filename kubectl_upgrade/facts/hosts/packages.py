@@ -7,10 +7,10 @@ from contextlib import suppress
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.openpgp import signing_keys
-from kubectl_upgrade.model.packages import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.repository_key import RepositoryKey, SigningKey
+from kubectl_upgrade.model.host.packages import IMAGE_STATES, ImageSeen, Offers, Packages, Update, Updates
+from kubectl_upgrade.model.host.repository_key import RepositoryKey, SigningKey
 from kubectl_upgrade.model.versions import Version, package_version
+from kubectl_upgrade.text.parse_errors import ParseError
 
 
 @parser

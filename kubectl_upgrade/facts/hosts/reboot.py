@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.system import LostName, Reboot
+from kubectl_upgrade.model.host.system import LostName, Reboot
 
 _KIB_IN_MIB = 1024
 # states of a unit file that is masked, or exists only in /run

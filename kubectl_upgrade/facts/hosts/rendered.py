@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import Any
 
+from kubectl_upgrade.decisions.kept_settings import manifest_setting
 from kubectl_upgrade.facts.hosts.files import parsed_document
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.model.configuration import Difference, Rendered
-from kubectl_upgrade.model.kept_settings import manifest_setting
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.redaction import Redactor, mask
+from kubectl_upgrade.model.host.configuration import Difference, Rendered
 from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.text.parse_errors import ParseError
+from kubectl_upgrade.text.redaction import Redactor, mask
 
 # kubeadm writes the members as they were when the node joined, and etcd reads these flags only if it has no data
 _ONLY_FOR_NEW_MEMBERS = frozenset({"--initial-cluster", "--initial-cluster-state"})

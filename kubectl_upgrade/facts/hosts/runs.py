@@ -9,15 +9,22 @@ from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.rendered import manifest_digests
 from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.model.configuration import Settings
+from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.kubeadm_config import KubeadmConfig
+from kubectl_upgrade.model.host.configuration import Settings
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps, UnitRecord
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.types import VERSION
+from kubectl_upgrade.model.plan.types import VERSION
+from kubectl_upgrade.model.run.node_records import (
+    Backup,
+    LastOutput,
+    RepairCopy,
+    RunRecord,
+    SavedConfigMaps,
+    UnitRecord,
+)
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.text.formatting import visible
+from kubectl_upgrade.text.parse_errors import ParseError
 from kubectl_upgrade.world import FactOutput, Json
 
 # the id appears in commands that users are told to run

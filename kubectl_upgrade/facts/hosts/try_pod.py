@@ -3,10 +3,10 @@
 import re
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
+from kubectl_upgrade.model.host.try_pod import PodBaseline, PodTest
 from kubectl_upgrade.model.names import TEST_POD_NAMESPACES
-from kubectl_upgrade.model.parse_errors import ParseError
-from kubectl_upgrade.model.text import visible
-from kubectl_upgrade.model.try_pod import PodBaseline, PodTest
+from kubectl_upgrade.text.formatting import visible
+from kubectl_upgrade.text.parse_errors import ParseError
 
 _IMAGE = re.compile(r"[a-z0-9][A-Za-z0-9._/:@-]{0,254}")
 _NETWORK_ERRORS = {"service": "cannot reach the Service kubernetes", "dns": "cannot resolve a name"}

@@ -8,9 +8,9 @@ from typing import Literal
 
 from kubectl_upgrade.facts.admission import outcome_of
 from kubectl_upgrade.facts.machines.objects import rollout_patch
+from kubectl_upgrade.model.cluster.machines import ClusterObject, DeploymentObject, RefusedPatch
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.facts import Facts
-from kubectl_upgrade.model.machines import ClusterObject, DeploymentObject, RefusedPatch
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Cluster
 

@@ -5,8 +5,14 @@ from dataclasses import replace
 
 from kubectl_upgrade.facts.machines.objects import SKIP_DRAIN
 from kubectl_upgrade.facts.machines.read import MachineObjects
-from kubectl_upgrade.model.machines import MACHINE_CONTROLLER, DeploymentObject, MachineObject, Machines, NodeOwner
-from kubectl_upgrade.model.nodes import NodeObject
+from kubectl_upgrade.model.cluster.machines import (
+    MACHINE_CONTROLLER,
+    DeploymentObject,
+    MachineObject,
+    Machines,
+    NodeOwner,
+)
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 
 # annotations that Cluster API sets on the Nodes that it creates (api/core/v1beta2/common_types.go)
 _MACHINE = "cluster.x-k8s.io/machine"

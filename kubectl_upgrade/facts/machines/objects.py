@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.facts.pods import controller
-from kubectl_upgrade.model.machines import (
+from kubectl_upgrade.model.cluster.machines import (
     MACHINE_CONTROLLER,
     ClusterApi,
     ClusterObject,
@@ -16,9 +16,9 @@ from kubectl_upgrade.model.machines import (
     Rollout,
 )
 from kubectl_upgrade.model.names import ROLLOUT_LABEL
-from kubectl_upgrade.model.units import duration_seconds
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
+from kubectl_upgrade.text.units import duration_seconds
 from kubectl_upgrade.world import Json
 
 # Cluster API pauses every object with this annotation (api/core/v1beta2/common_types.go, PausedAnnotation)

@@ -15,11 +15,11 @@ from kubectl_upgrade.facts.machines.objects import (
     version_in,
 )
 from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.model.cluster.machines import ClusterObject, MachineApi
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.machines import ClusterObject, MachineApi
-from kubectl_upgrade.model.nodes import NodeObject
-from kubectl_upgrade.model.text import several
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Cluster, Json
 
 

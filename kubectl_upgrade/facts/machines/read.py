@@ -15,7 +15,13 @@ from kubectl_upgrade.facts.machines.objects import (
     pool_object,
 )
 from kubectl_upgrade.facts.pods import controller
-from kubectl_upgrade.model.machines import ClusterApi, ClusterObject, DeploymentObject, MachineApi, MachineObject
+from kubectl_upgrade.model.cluster.machines import (
+    ClusterApi,
+    ClusterObject,
+    DeploymentObject,
+    MachineApi,
+    MachineObject,
+)
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Cluster, Json
 

@@ -5,8 +5,14 @@ from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
 from kubectl_upgrade.facts.machines.objects import go_seconds, parse_version
+from kubectl_upgrade.model.cluster.machines import (
+    MACHINE_CONTROLLER,
+    ClusterObject,
+    ControlPlaneObject,
+    DrainLimit,
+    Machines,
+)
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
-from kubectl_upgrade.model.machines import MACHINE_CONTROLLER, ClusterObject, ControlPlaneObject, DrainLimit, Machines
 from kubectl_upgrade.world import Cluster, Json
 
 _FLAG = "-skip-eviction-after"

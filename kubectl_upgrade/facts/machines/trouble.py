@@ -9,8 +9,8 @@ from kubectl_upgrade.facts.machines.blocked_drains import blocked_drain
 from kubectl_upgrade.facts.machines.objects import rollout
 from kubectl_upgrade.facts.machines.progress import Group, node_name
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Cluster, Json
 
 _LINES_SHOWN = 8

@@ -1,4 +1,4 @@
-# What does not work on this node, and the evidence for it. model/health.py lists the links and states.
+# What does not work on this node, and the evidence for it. model/host/health.py lists the links and states.
 #   down LINK STATE [DETAIL]
 #   blocked LINK TEXT            what its process is blocked on
 #   log LINK TIME TEXT           from the link's own log

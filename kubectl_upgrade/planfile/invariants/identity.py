@@ -5,8 +5,8 @@ from ipaddress import IPv4Address, IPv6Address
 
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where
-from kubectl_upgrade.model.endpoint import address_of, may_be_a_node
-from kubectl_upgrade.model.inventory import ControlPlane, PoolNode
+from kubectl_upgrade.model.cluster.endpoint import address_of, may_be_a_node
+from kubectl_upgrade.model.plan.inventory import ControlPlane, PoolNode
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.planfile.plan import Plan
 

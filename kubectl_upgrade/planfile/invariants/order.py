@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from itertools import islice
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.inventory import are_upgraded
+from kubectl_upgrade.model.plan.inventory import are_upgraded
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import InstallKubelet

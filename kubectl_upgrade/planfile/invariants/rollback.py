@@ -5,7 +5,7 @@ from dataclasses import fields
 
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.etcd import etcd_version
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step

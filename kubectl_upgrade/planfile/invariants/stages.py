@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.window import zone_of
+from kubectl_upgrade.model.plan.window import zone_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import PoolTargets
 from kubectl_upgrade.planfile.sequences import sequence_of, window_seconds_needed

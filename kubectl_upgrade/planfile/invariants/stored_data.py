@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.inventory import ControlPlane
+from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.kubeadm import KeepSettings

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
-from kubectl_upgrade.model.kubeadm_config import EMULATION_SINCE
+from kubectl_upgrade.model.cluster.kubeadm_config import EMULATION_SINCE
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.binaries import TryControlPlane

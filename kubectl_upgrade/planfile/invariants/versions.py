@@ -6,7 +6,6 @@ from itertools import pairwise
 
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.versions import (
     APISERVERS_MAY_DIFFER,
     CONTROLLER_MAY_LAG,
@@ -21,6 +20,7 @@ from kubectl_upgrade.steps.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.traits import installs_kubelet_package
 from kubectl_upgrade.steps.waits import WaitControlPlane
+from kubectl_upgrade.text.formatting import some_of
 
 # the names of components in `Step.CHANGES` → their names for operators
 _CONTROL_PLANE = {

@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode, fields_of
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.edits import stages_by_part
 from kubectl_upgrade.planfile.plan import After, Plan, Stage
 from kubectl_upgrade.planfile.targets import stages_of
@@ -18,6 +17,7 @@ from kubectl_upgrade.report.plan_warnings.omissions import abandoned_nodes, cont
 from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS, risks
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import Hook
+from kubectl_upgrade.text.formatting import some_of
 
 # in the path of a change: `steps[drain-node].onTimeout`, `after.pause`, `order of steps`
 _BEFORE_FIELD = re.compile(r"^(steps\[.*?\]\.|after\.|order of )")

@@ -2,7 +2,7 @@
 
 import re
 
-from kubectl_upgrade.model.inventory import nodes_of
+from kubectl_upgrade.model.plan.inventory import nodes_of
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode

@@ -7,14 +7,14 @@ from the waivers and steps that the file has now, which someone may have edited 
 from collections.abc import Iterator
 from datetime import date
 
-from kubectl_upgrade.model.etcd import etcd_version
-from kubectl_upgrade.model.text import some_of
+from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
 from kubectl_upgrade.planfile.retired import retired_steps
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.text.formatting import some_of
 
 _ETCD_MINIMUM = "etcd-minimum"
 

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from datetime import date
 
 from kubectl_upgrade.model.names import DRAIN
-from kubectl_upgrade.model.text import several, some_of
 from kubectl_upgrade.planfile.overview import without_backup
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets
 from kubectl_upgrade.planfile.targets import left_behind, stages_of, upgraded_undrained
@@ -15,6 +14,7 @@ from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.text.formatting import several, some_of
 
 # a pod's default grace period alone is half of this
 SHORT_SECONDS = 60

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.planfile.overview import without_backup
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import left_behind, stages_of, targets_of_hop
@@ -26,6 +25,7 @@ from kubectl_upgrade.steps.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.renewal import Renewal
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.traits import needs_drain
+from kubectl_upgrade.text.formatting import some_of
 
 
 class _Use(NamedTuple):

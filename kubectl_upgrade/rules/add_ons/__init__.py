@@ -6,7 +6,7 @@ from functools import cache
 from importlib import resources
 from typing import Annotated
 
-from kubectl_upgrade.model.types import Pattern
+from kubectl_upgrade.model.plan.types import Pattern
 from kubectl_upgrade.rules import read_document
 from kubectl_upgrade.rules.rule_types import Minor, Some, Source, Words
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, moving_pod
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import several, some_of
+from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import Json
 
 

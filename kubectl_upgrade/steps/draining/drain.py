@@ -8,15 +8,14 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Literal
 
+from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS, WaitLimit
 from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, controller, moving_pod, must_move
 from kubectl_upgrade.facts.raw_objects import namespaced_name
+from kubectl_upgrade.model.cluster.local_volumes import Consent
+from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.errors import NodeSkippedError, StepError
-from kubectl_upgrade.model.local_volumes import Consent
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.model.types import Seconds
-from kubectl_upgrade.model.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS, WaitLimit
+from kubectl_upgrade.model.plan.types import Seconds
 from kubectl_upgrade.steps.api_objects import change_node, read_node
 from kubectl_upgrade.steps.base import EvictionRefusedError, Permission, Step, StepContext, step
 from kubectl_upgrade.steps.draining.delays import expected_delays
@@ -27,6 +26,7 @@ from kubectl_upgrade.steps.effects import NODE, Effects, Site, api, only
 from kubectl_upgrade.steps.local_data import UnacceptedLossError, check_drain
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TEST_POD
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.holds import may_need_majority
 from kubectl_upgrade.world import Json
 

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.pods import controller, moving_pod, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.last_replicas import Loss
 from kubectl_upgrade.workloads.replicas import identity, runs_to_completion
 from kubectl_upgrade.world import Json

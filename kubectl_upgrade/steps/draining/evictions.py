@@ -13,14 +13,13 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.facts.pods import must_move
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
-from kubectl_upgrade.model import journal_event
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
-from kubectl_upgrade.model.text import some_of
-from kubectl_upgrade.model.wait_limit import WaitLimit
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.steps.api_objects import read_node
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
 from kubectl_upgrade.steps.draining.evicted_last import EvictedLast
@@ -28,6 +27,7 @@ from kubectl_upgrade.steps.draining.refusals import Refusals
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
 from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.steps.local_data import begin_drain
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import identity

@@ -7,11 +7,11 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod, read_pdbs
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.awaited import AwaitedPod
+from kubectl_upgrade.model.cluster.nodes import Pdb
 from kubectl_upgrade.model.errors import ApiError, StepError
-from kubectl_upgrade.model.nodes import Pdb
-from kubectl_upgrade.model.text import some_of
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.holds import may_wait_for_other_pods
 from kubectl_upgrade.workloads.replicas import reason_of
 from kubectl_upgrade.world import Json

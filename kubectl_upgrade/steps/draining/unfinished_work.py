@@ -8,16 +8,16 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.facts.controllers import read_controller
 from kubectl_upgrade.facts.declared_times import run_seconds
 from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod
+from kubectl_upgrade.model.cluster.nodes import MovingPod
+from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.nodes import MovingPod
-from kubectl_upgrade.model.text import duration, some_of
-from kubectl_upgrade.model.wait_limit import WaitLimit
-from kubectl_upgrade.model.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
+from kubectl_upgrade.text.formatting import duration, some_of
 from kubectl_upgrade.workloads.holds import Hold, unfinished_work
 from kubectl_upgrade.world import Json
 

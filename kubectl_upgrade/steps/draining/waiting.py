@@ -6,9 +6,9 @@ All phases share one WaitLimit. A phase that is followed by evictions ends early
 from collections.abc import Iterable
 from typing import Protocol
 
+from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.facts.declared_times import stop_seconds
 from kubectl_upgrade.model.errors import AccessError, StepError
-from kubectl_upgrade.model.wait_limit import WaitLimit
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.world import Json
 

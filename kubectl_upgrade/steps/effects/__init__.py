@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 
 NODE = "NODE"
 

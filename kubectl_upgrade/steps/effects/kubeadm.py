@@ -1,6 +1,6 @@
 """The effects of running kubeadm, including what node/lib/kubeadm/kubeadm.sh does around it."""
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import NODE, Effects, api, command, file, only, other
 
 ON_A_COPY = "on a copy of the files"

@@ -1,6 +1,6 @@
 """The effects of restarting a kubelet or a control plane's components."""
 
-from kubectl_upgrade.model.inventory import ClusterConfiguration
+from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other
 from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE, TRIAL_EFFECTS
 from kubectl_upgrade.steps.effects.kubeadm import STALE_PODS

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf
 
-from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import NODE, Replica, Workload
 

@@ -2,7 +2,7 @@
 
 from math import inf
 
-from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import BaselineEntry, Health, Workload
 

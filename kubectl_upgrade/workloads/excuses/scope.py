@@ -4,8 +4,8 @@ from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from math import inf
 
-from kubectl_upgrade.model.excuse import Excuse, Kind
-from kubectl_upgrade.model.local_volumes import is_named
+from kubectl_upgrade.model.cluster.local_volumes import is_named
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.health import (
     ADD_ONS,
     API_SERVICE,

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.model.excuse import Excuse, Kind
+from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.workloads.health import API_SERVICE, DAEMON_SET, NODE, POD, Baseline, Health, Workload
 
 NO_BASELINE = Excuse(Kind.NOT_COMPARED, "the state before the run", "the baseline was recorded after the first change")

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from functools import cache
 
-from kubectl_upgrade.model.endpoint import may_be_a_node
+from kubectl_upgrade.model.cluster.endpoint import may_be_a_node
 from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.world import Machine
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
 
-from kubectl_upgrade.model.endpoint import may_be_a_node
+from kubectl_upgrade.model.cluster.endpoint import may_be_a_node
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.effective_config import effective_config
 

@@ -28,8 +28,8 @@ from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names
-from kubectl_upgrade.model.download_index import INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex, image_path
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
+from kubectl_upgrade.model.host.download_index import INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex, image_path
 from kubectl_upgrade.model.names import PROBE_PATH
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade

@@ -7,7 +7,7 @@ from itertools import count
 
 import yaml
 
-from kubectl_upgrade.model.tagged_lines import Tag
+from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.nodes import SshNodes

@@ -1,6 +1,6 @@
 """Ask a node which package versions its repository offers."""
 
-from kubectl_upgrade.model.packages import Offers
+from kubectl_upgrade.model.host.packages import Offers
 from tests.support.node.machine import Machine
 
 

@@ -1,4 +1,4 @@
-# The lines in which an action reports a result to the client. model/tagged_lines.py parses them. Print a tag only through its
+# The lines in which an action reports a result to the client. model/run/tagged_lines.py parses them. Print a tag only through its
 # function here; the text after it can be reworded freely. The lines `update` and `held` are in updates.sh, because a fact shares them.
 
 # warn TEXT: the action continues, but the operator should know.

@@ -4,7 +4,7 @@
 include minor-in-url openpgp repository-timeout time-limits
 
 largest_keyring=65536
-# the same as in model/repository_key.py
+# the same as in model/host/repository_key.py
 key_notice_seconds=$((60 * 24 * 3600))
 # Five years of releases. A repository has no list of its minors, and a mirror may have gaps.
 minors_to_search=15

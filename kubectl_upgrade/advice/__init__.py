@@ -1,0 +1,1 @@
+"""The commands and last resorts that error messages suggest."""

@@ -1,0 +1,1 @@
+"""Data types for what the API server reports about a cluster."""

@@ -1,0 +1,1 @@
+"""Data types for what the facts report about one machine."""

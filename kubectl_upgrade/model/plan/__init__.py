@@ -1,0 +1,1 @@
+"""Data types for the values that a plan records."""

@@ -1,0 +1,1 @@
+"""Data types for what a run records in its journal and on nodes."""

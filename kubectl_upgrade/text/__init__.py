@@ -1,0 +1,1 @@
+"""Formats text for users, redacts secrets in it, and parses durations and quantities."""
