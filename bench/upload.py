@@ -9,11 +9,11 @@ from tempfile import TemporaryDirectory
 from bench.figures import MIB, median_seconds, print_figure, run_measured
 from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Fence
-from kubectl_upgrade.world.bundle import Bundle
 from kubectl_upgrade.world.downloads_directory import checksum_of
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.support.local_node import running_sshd
 
 _FENCE = Fence("1" * 32, 1, "1" * 16)

@@ -25,7 +25,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, parse_fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.journal import journal_line
+from kubectl_upgrade.world.state.journal import journal_line
 
 PLAN, NEWER_PLAN, FLEET, STATE = "plan.yaml", "newer.yaml", "fleet", "state"
 # a year of quarterly upgrades

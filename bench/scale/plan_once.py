@@ -14,10 +14,10 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import add_worker, sample
 from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.world import FactOutput, Machine, RealClock, World
-from kubectl_upgrade.world.hooks import HooksDirectory
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
 FROM, TO = "v1.34.4", "v1.35.4"
 

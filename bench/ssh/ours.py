@@ -10,9 +10,9 @@ from kubectl_upgrade.engine.remote.actions import ActionRunner
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, RealClock
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.world.stubs import stubbed
 
 _FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")

@@ -10,7 +10,7 @@ from bench.upgrade.results import Measured
 from bench.upgrade.run import Run
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.times import times_of
-from kubectl_upgrade.world.journal import read_entries
+from kubectl_upgrade.world.state.journal import read_entries
 from tests.e2e.support.operator import WAIVER
 from tests.lab.errors import LabError
 

@@ -96,7 +96,7 @@ def stages(ctx: typer.Context) -> list[str]:
 def runs(ctx: typer.Context) -> list[tuple[str, str]]:
     """The run that holds the cluster's lock, and the unfinished runs of this machine."""
     from kubectl_upgrade.engine.run_state import lock
-    from kubectl_upgrade.world.state import DirectoryState, default_root
+    from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
     async def ask(world: World) -> list[tuple[str, str]]:
         held = await lock.holder(world.cluster)
@@ -110,8 +110,8 @@ def runs(ctx: typer.Context) -> list[tuple[str, str]]:
 
 def kept_runs() -> list[tuple[str, str]]:
     """All runs in this machine's state directory, the newest first."""
-    from kubectl_upgrade.world.state import default_root
-    from kubectl_upgrade.world.stored_runs import stored_runs
+    from kubectl_upgrade.world.state.directory import default_root
+    from kubectl_upgrade.world.state.stored_runs import stored_runs
 
     try:
         return [(run.run[:8], f"{run.cluster} to {run.to}, {run.state}") for run in stored_runs(default_root())]

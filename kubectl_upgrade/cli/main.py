@@ -87,7 +87,7 @@ def keep_traceback() -> Path:
     from tempfile import NamedTemporaryFile
 
     from kubectl_upgrade.text.redaction import redacted
-    from kubectl_upgrade.world.state import default_root, private_directory
+    from kubectl_upgrade.world.state.directory import default_root, private_directory
 
     text = f"upgrade-cp {full_version()}, Python {sys.version}\n\n{traceback.format_exc()}"
     try:

@@ -79,7 +79,7 @@ def offering_recorded_plans(typed: ApplyCommand | None) -> Iterator[None]:
     try:
         yield
     except (PlanError, UsageError) as error:
-        from kubectl_upgrade.world.state import DirectoryState, default_root
+        from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
         lines = []
         for run in asyncio.run(_unfinished(DirectoryState(default_root()))):

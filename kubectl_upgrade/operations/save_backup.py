@@ -30,9 +30,9 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.etcd import on_demand_backup
 from kubectl_upgrade.world import Cluster, Machine, World
-from kubectl_upgrade.world.backup_directory import BackupDirectory
-from kubectl_upgrade.world.backup_rotation import rotated_copy
 from kubectl_upgrade.world.pending import track_wait
+from kubectl_upgrade.world.state.backup_directory import BackupDirectory
+from kubectl_upgrade.world.state.backup_rotation import rotated_copy
 
 _RECOVERY_SECONDS = 120
 

@@ -15,7 +15,7 @@ from kubectl_upgrade.repair.plan import is_node_address
 from kubectl_upgrade.repair.proof import verify_data
 from kubectl_upgrade.repair.survey import Survey
 from kubectl_upgrade.world import KnownNodes, Machine, World
-from kubectl_upgrade.world.bundle import ARGUMENT
+from kubectl_upgrade.world.nodes.bundle import ARGUMENT
 
 _API_SECONDS = 2
 

@@ -14,10 +14,10 @@ from kubectl_upgrade.repair.plan import RepairPlan, is_node_address, state_key
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions, read
-from kubectl_upgrade.world.state import DirectoryState, default_root
-from kubectl_upgrade.world.stored_runs import stored_runs
-from kubectl_upgrade.world.transport import ca_certificates
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, read
+from kubectl_upgrade.world.api.transport import ca_certificates
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
+from kubectl_upgrade.world.state.stored_runs import stored_runs
 
 
 def from_kubeconfig(options: KubernetesOptions) -> Leads:

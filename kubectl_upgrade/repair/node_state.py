@@ -22,7 +22,7 @@ from kubectl_upgrade.repair.etcd_state import Data, Etcd, etcd, parse_data
 from kubectl_upgrade.repair.node_limits import NodeLimits, node_limits
 from kubectl_upgrade.repair.steps import source_argument
 from kubectl_upgrade.world import Machine, World
-from kubectl_upgrade.world.ssh_errors import UNKNOWN_HOST_KEY
+from kubectl_upgrade.world.ssh.errors import UNKNOWN_HOST_KEY
 
 _NODE_NAME = re.compile(get_args(NodeName)[1].regex)
 # a certificate that expires this soon would not last through the repair

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import decode_entries
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.text.redaction import redacted
-from kubectl_upgrade.world.stored_runs import StoredRun
+from kubectl_upgrade.world.state.stored_runs import StoredRun
 
 # how the error of an action or a hook introduces the end of its output
 _QUOTES_OUTPUT = re.compile(r"Last (lines of its )?output:")

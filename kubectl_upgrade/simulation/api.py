@@ -28,7 +28,7 @@ from kubectl_upgrade.simulation.rollouts import deployment_changed
 from kubectl_upgrade.simulation.status import copy_with_status, with_status
 from kubectl_upgrade.simulation.store import json_round_trip
 from kubectl_upgrade.world import Json
-from kubectl_upgrade.world.list_page import reduce_to_shape
+from kubectl_upgrade.world.api.list_page import reduce_to_shape
 
 # seconds for a request through the load balancer (the lab's median)
 _REQUEST = 0.02

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.run.journal_entry import label_of
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.world import Json, KnownNodes, KnownRun
-from kubectl_upgrade.world.journal import is_completed
+from kubectl_upgrade.world.state.journal import is_completed
 
 
 @dataclass(slots=True, kw_only=True)

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.model.cluster.apiserver import ApiUse, DeprecatedApi
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.world.list_page import reduce_to_shape
+from kubectl_upgrade.world.api.list_page import reduce_to_shape
 from tests.support import golden
 from tests.support.checks import findings_of, messages_of, with_host
 from tests.support.sample_facts import sample_facts

@@ -2,7 +2,7 @@
 
 import json
 
-from kubectl_upgrade.world.journal import JournalFile
+from kubectl_upgrade.world.state.journal import JournalFile
 
 
 def store(state, stored, edit=lambda entry: entry):

@@ -16,7 +16,7 @@ from kubectl_upgrade.cli.after_apply import MAX_SUMMARY, run_hook_on_exit
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import AFTER_APPLY, HOOK_VARIABLES
-from kubectl_upgrade.world.hooks import HooksDirectory
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 from tests.cli.program import PROGRAM, run_program
 from tests.waves.fleet import Fleet
 from tests.world.api_server import kubeconfig

@@ -21,7 +21,7 @@ from kubectl_upgrade.planner.backups import choose_backups
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.backup_directory import BackupDirectory
+from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 from tests.cli.program import run_program
 from tests.support import golden
 from tests.support.backups import assert_copied

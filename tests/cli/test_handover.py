@@ -18,7 +18,7 @@ from kubectl_upgrade.repair.plan_file import write_repair
 from kubectl_upgrade.simulation.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.cli.program import run_program
 from tests.repair.model import BACKUP, CA, Cluster
 from tests.repair.world import Site

@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.commands.rollback import earlier_waivers
 from kubectl_upgrade.cli.flags.planning import waivers_of
 from kubectl_upgrade.cli.plan_file import load_plan
 from kubectl_upgrade.planfile.plan import digest
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.cli.program import run_program
 
 PLANS = Path(__file__).parents[2] / "plans"

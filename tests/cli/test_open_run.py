@@ -15,8 +15,8 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.state import default_root
-from kubectl_upgrade.world.stored_runs import stored_runs
+from kubectl_upgrade.world.state.directory import default_root
+from kubectl_upgrade.world.state.stored_runs import stored_runs
 from tests.support import golden
 from tests.support.advice import commands_for_a_lost_plan, follow, printed_commands
 from tests.support.commands import kubelets, run

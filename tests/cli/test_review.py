@@ -22,7 +22,7 @@ from kubectl_upgrade.report.review import review
 from kubectl_upgrade.report.stage_details import stages
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.journal import JournalFile
+from kubectl_upgrade.world.state.journal import JournalFile
 from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.output import lines_with

@@ -18,13 +18,13 @@ from kubectl_upgrade.cli.terminal.signals import WaitPrinter, patience_seconds, 
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, retry_ssh
 from kubectl_upgrade.world import Machine, RealClock, World
-from kubectl_upgrade.world.hooks import HooksDirectory
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 from kubectl_upgrade.world.pending import Wait, open_waits, track_wait
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
+from kubectl_upgrade.world.state.directory import DirectoryState
 from tests.cli.program import PROGRAM
 from tests.support import golden
 from tests.support.local_node import stub

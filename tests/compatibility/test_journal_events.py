@@ -9,7 +9,7 @@ from kubectl_upgrade.model.run.journal_entry import decode_entries, encode_entry
 from kubectl_upgrade.model.run.journal_event import EVENTS
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.workloads import gate_excuses
-from kubectl_upgrade.world.journal import journal_line, read_entries
+from kubectl_upgrade.world.state.journal import journal_line, read_entries
 from tests.compatibility.samples import releases_with
 
 

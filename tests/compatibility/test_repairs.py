@@ -9,7 +9,7 @@ from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.repair.plan_file import load_any
 from kubectl_upgrade.simulation.state import StoredRun
 from kubectl_upgrade.world import Fence, Machine
-from kubectl_upgrade.world.journal import read_entries
+from kubectl_upgrade.world.state.journal import read_entries
 from tests.compatibility.samples import releases_with
 from tests.repair.matrix import SCENARIOS
 from tests.repair.model import Cluster

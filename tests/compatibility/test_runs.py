@@ -26,7 +26,7 @@ from kubectl_upgrade.planfile.retired import retired_steps
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.state import Folder, StoredRun
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.state.directory import DirectoryState
 from tests.compatibility.samples import RUNS, SAMPLES, cluster_after, plan_of, releases_with, sample_name
 from tests.support import golden
 from tests.support.health_gate import crash, repair, stop

@@ -14,7 +14,7 @@ from threading import Thread
 import pytest
 
 from kubectl_upgrade.world import HookCall
-from kubectl_upgrade.world.hooks import HooksDirectory
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 from tests.cli.program import run_program
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/hooks.md").read_text()

@@ -11,7 +11,7 @@ from urllib.request import urlopen
 import pytest
 
 from kubectl_upgrade.world import HookCall
-from kubectl_upgrade.world.hooks import HooksDirectory
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 from tests.lab.until import until
 from tests.world.real_api import free_ports, running
 

@@ -14,10 +14,10 @@ import pytest
 
 from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.bundle import ARGUMENT, Bundle
-from kubectl_upgrade.world.nodes import BASE, SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.bundle import ARGUMENT, Bundle
+from kubectl_upgrade.world.nodes.helper_client import BASE, SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.e2e.support.clusters import OWN_SOURCES, new_cluster
 from tests.e2e.support.disturbed_upgrade import LIMIT
 from tests.e2e.support.least_rights import USER, administrator_grants

@@ -7,7 +7,7 @@ import pytest
 
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.report.times import times_of
-from kubectl_upgrade.world.journal import read_entries
+from kubectl_upgrade.world.state.journal import read_entries
 from tests.e2e.support import plain_comparison
 from tests.e2e.support.disturbed_upgrade import NEVER_READY, REPLACE, UpgradeRecord, packages
 from tests.e2e.support.figures import assert_available, figure

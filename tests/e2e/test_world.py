@@ -16,12 +16,12 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint
 from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, NotFoundError, StepError
 from kubectl_upgrade.world import Fence, Machine
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.effects import recording
 from tests.lab import faults
 from tests.lab.lab import Lab
@@ -116,10 +116,10 @@ async def test_an_action_survives_a_killed_client(lab: Lab, worker: Machine) -> 
 import asyncio
 from pathlib import Path
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 nodes = SshNodes(Ssh(SshOptions(config=Path("{lab.ssh_config}"))), Bundle({BUNDLE.files!r}))
 machine = Machine("{worker.name}", "{worker.address}")
 async def run():

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UsageError
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.world.backup_directory import BackupDirectory
+from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 from tests.support import golden
 from tests.support.backups import NODES, apply_with_backups, assert_copied
 from tests.support.operator import Operator, changed_nodes

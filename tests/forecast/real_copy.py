@@ -14,8 +14,8 @@ from kubectl_upgrade.forecast import cluster_copy
 from kubectl_upgrade.forecast.drains import Drains, evaluate_drains
 from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.world import RealClock
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.lab.until import until
 from tests.support.node.bundle import write_bundle
 from tests.world.real_api import api_server, built, free_ports, running

@@ -19,8 +19,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Cluster, World
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.lab.until import until
 from tests.machine_deployments.control_plane import ControlPlane
 from tests.machine_deployments.joined_api import JoinedApi, RealTime

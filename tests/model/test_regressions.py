@@ -13,7 +13,7 @@ from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload
 from kubectl_upgrade.workloads.regressions import regressions
 from kubectl_upgrade.workloads.replicas import replica
-from kubectl_upgrade.world.list_page import reduce_to_shape
+from kubectl_upgrade.world.api.list_page import reduce_to_shape
 
 NOW = 1_800_000_000
 DB = Workload("StatefulSet", "shop/db")

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.host.packages import Offers, Packages
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.choose_target import newest_patch
-from kubectl_upgrade.world.bundle import probe
+from kubectl_upgrade.world.nodes.bundle import probe
 from tests.node.binaries import LOCATION, UNIT, install_binaries, publish, served, text
 from tests.support import golden
 from tests.support.node.machine import Machine

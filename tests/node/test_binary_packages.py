@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.world.bundle import Bundle
+from kubectl_upgrade.world.nodes.bundle import Bundle
 from tests.node.binaries import LOCATION, REMOVED, UNIT, install_binaries, publish, served, text
 from tests.support.node.machine import CLOCK, KEEP, Machine, Result, action_line
 from tests.support.node.restart_kubelet import healthz

@@ -7,7 +7,7 @@ import pytest
 
 from kubectl_upgrade import node
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.world.bundle import probe
+from kubectl_upgrade.world.nodes.bundle import probe
 from tests.support.node.machine import Machine
 from tests.support.node.offers import ask, asked, versions, written
 from tests.support.output import lines_with

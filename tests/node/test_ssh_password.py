@@ -8,8 +8,8 @@ import pytest
 
 from kubectl_upgrade.model.errors import LoginError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.support.prompts import answer_on_a_terminal
 
 

@@ -2,7 +2,7 @@
 
 import re
 
-from kubectl_upgrade.world.bundle import probe
+from kubectl_upgrade.world.nodes.bundle import probe
 from tests.lab.containerd_releases import NEW
 from tests.support import golden
 from tests.support.node.containerd import CRI, PAUSE, fetch_tarball, start

@@ -17,7 +17,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import KnownNodes
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.repair.model import CA
 
 COMMANDS = {

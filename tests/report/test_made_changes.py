@@ -18,7 +18,7 @@ from kubectl_upgrade.report.run_summary import change_sections, impact_sections
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
-from kubectl_upgrade.world.journal import read_entries
+from kubectl_upgrade.world.state.journal import read_entries
 from tests.compatibility.samples import releases_with
 from tests.repair.model import Cluster
 from tests.repair.world import Site

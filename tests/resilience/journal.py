@@ -21,8 +21,8 @@ from bench.figures import print_error, print_figure
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.state import StoredRun
-from kubectl_upgrade.world.journal import JournalFile, read_entries
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.state.directory import DirectoryState
+from kubectl_upgrade.world.state.journal import JournalFile, read_entries
 from tests.resilience.crash_matrix import undisturbed
 from tests.resilience.world import cluster, difference, state_of
 from tests.support.operator import Operator

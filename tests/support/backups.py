@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.backup_directory import BackupDirectory
+from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 from tests.support.operator import Operator
 
 NODES = ("cp1", "cp2", "cp3")

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError, NotFoun
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.world import Clock, Cluster, FactOutput, Hooks, Json, Machine, Nodes, State, World
-from kubectl_upgrade.world.list_page import reduce_to_shape
+from kubectl_upgrade.world.api.list_page import reduce_to_shape
 
 DATA = Path(__file__).parents[1] / "data" / "facts"
 KUBE_SYSTEM = "/api/v1/namespaces/kube-system"

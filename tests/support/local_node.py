@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.bundle import Bundle
+from kubectl_upgrade.world.nodes.bundle import Bundle
 
 SSHD = "/usr/sbin/sshd"
 type Stub = Callable[..., None]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.simulation.loop import VirtualLoop
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.support import following
 
 

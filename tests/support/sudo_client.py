@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from kubectl_upgrade.model.errors import LoginError
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.sudo_password import SudoPassword
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 
 
 @contextmanager

@@ -16,7 +16,7 @@ from typing import Any
 from kubectl_upgrade.cli.connecting import connection
 from kubectl_upgrade.cli.main import main
 from kubectl_upgrade.world import World
-from kubectl_upgrade.world.list_page import reduce_to_shape
+from kubectl_upgrade.world.api.list_page import reduce_to_shape
 
 _numbers = count()
 # sessions with unanswered calls

@@ -17,8 +17,8 @@ from shutil import rmtree
 from tempfile import mkdtemp
 from typing import Any, ClassVar
 
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 
 
 @dataclass(frozen=True)

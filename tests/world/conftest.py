@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.support.async_tests import run_async_test
 from tests.support.local_node import SSHD, LocalNode, Sshd, running_sshd, stub
 from tests.world.api_server import Api, kubeconfig, serving

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.support.lab_cache import cached_files
 
 TOKENS = 'admin,admin,1,"system:masters"\nplain,upgrade-cp,2\n'

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from pathlib import Path
 
-from kubectl_upgrade.world.bundle import Bundle
+from kubectl_upgrade.world.nodes.bundle import Bundle
 
 # Starts the program in its own session, as systemd does in a cgroup, and records its process id. Like systemd, it
 # ignores SIGPIPE unless told otherwise.

@@ -8,8 +8,8 @@ import pytest
 import urllib3
 
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.world.api_errors import no_answer
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.errors import no_answer
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.support import golden
 from tests.world.api_server import asking, kubeconfig, serving
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade import node
-from kubectl_upgrade.world.bundle import Bundle, for_pipe, probe
+from kubectl_upgrade.world.nodes.bundle import Bundle, for_pipe, probe
 from tests.support import golden
 
 

@@ -16,8 +16,8 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.model.errors import AccessError, ApiError, RenewalError
-from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.exec_plugin import ExecPlugin, PluginError
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.support import golden
 from tests.support.credential_plugins import TOKEN, V1, credential, plugin
 from tests.world.api_server import Api, asking, certificate, kubeconfig, serving
@@ -182,7 +182,7 @@ def test_a_plugin_prompts_on_the_terminal_while_stdout_is_a_file(api: Api, tmp_p
     path = kubeconfig(tmp_path, api.url, user)
     program = f"""if True:
         from tests.world.api_server import asking
-        from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+        from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
         with asking(KubernetesOptions(kubeconfig={path!r})) as ask:
             print(ask(lambda cluster: cluster.get({NODE!r})))
     """

@@ -16,8 +16,8 @@ from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh_errors import login_error
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.errors import login_error
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.support import golden
 
 DENIED = "ops@{}: Permission denied (publickey,password).\r\n"

@@ -9,8 +9,8 @@ import textwrap
 import pytest
 
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 
 THREADS = 25
 
@@ -18,8 +18,8 @@ THREADS = 25
 REPORTS_COLLECTOR_IN_CHILDREN = textwrap.dedent("""
     import asyncio, gc, os
     from kubectl_upgrade.world import Machine
-    from kubectl_upgrade.world.ssh import Ssh
-    from kubectl_upgrade.world.ssh_options import SshOptions
+    from kubectl_upgrade.world.ssh.client import Ssh
+    from kubectl_upgrade.world.ssh.options import SshOptions
 
     async def main():
         ssh = Ssh(SshOptions(become="none", connections=25))

@@ -11,8 +11,8 @@ import pytest
 
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.world import HookCall
-from kubectl_upgrade.world.hooks import HooksDirectory
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 from tests.lab.until import until
 from tests.support import golden
 
@@ -151,7 +151,7 @@ async def test_a_command_with_its_own_process_group_does_not_outlive_its_hook(tm
 
 @pytest.mark.slow
 async def test_a_hook_that_will_not_end_is_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kubectl_upgrade.world.hook_process._SECONDS_TO_END", 0.5)
+    monkeypatch.setattr("kubectl_upgrade.world.hooks.process._SECONDS_TO_END", 0.5)
     text = f"trap '' TERM; echo $$ >{tmp_path}/pid; while :; do sleep 0.1; done"
     assert await run(tmp_path, text, limit=1) == (None, "")
     wait_until_gone((tmp_path / "pid").read_text())
@@ -200,7 +200,7 @@ def test_a_hook_ends_with_its_client(tmp_path: Path) -> None:
 import asyncio
 from pathlib import Path
 from kubectl_upgrade.world import HookCall
-from kubectl_upgrade.world.hooks import HooksDirectory
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
 call = HookCall(name={NAME!r}, file={file!r}, node="w1", environment={{}}, limit_seconds=300)
 asyncio.run(HooksDirectory(Path({str(tmp_path)!r})).run(call, print))
 """

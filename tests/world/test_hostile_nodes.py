@@ -8,11 +8,11 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, LockedError, UpgradeError
 from kubectl_upgrade.world import Fence, Machine
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.ssh_session import LONGEST_ANSWER
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
+from kubectl_upgrade.world.ssh.session import LONGEST_ANSWER
 from tests.support import golden
 from tests.support.local_node import Stub
 from tests.world.stubs import answering

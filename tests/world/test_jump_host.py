@@ -13,8 +13,8 @@ import pytest
 
 from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.support.local_node import Sshd
 
 _MOST_ADDRESSES = 16  # served by one sshd

@@ -6,7 +6,7 @@ from textwrap import indent, wrap
 import pytest
 
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions, read
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, read
 from tests.support import golden
 from tests.world.api_server import asking, certificate
 

@@ -11,7 +11,7 @@ from kubectl_upgrade.facts.shapes import NodeShape, PodShape
 from kubectl_upgrade.simulation.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.status import copy_with_status
-from kubectl_upgrade.world.list_page import ListPage, NoListError, reduce_to_shape
+from kubectl_upgrade.world.api.list_page import ListPage, NoListError, reduce_to_shape
 
 ITEMS: list[dict[str, Any]] = [
     {"metadata": {"name": "ä🙂", "labels": {'a"b\\': "]}"}}, "n": -1.5e3},

@@ -7,10 +7,10 @@ import pytest
 
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.world import Fence, Machine
-from kubectl_upgrade.world.bundle import ARGUMENT
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.bundle import ARGUMENT
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.hostile.payloads import payloads
 from tests.support.helper_calls import OWNER, PLACES, RUN
 from tests.support.local_node import LocalNode, Sshd

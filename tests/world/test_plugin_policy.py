@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.world.exec_plugin import ExecPlugin, require_allowed
+from kubectl_upgrade.world.api.exec_plugin import ExecPlugin, require_allowed
 from tests.support.credential_plugins import TOKEN, plugin
 
 HEAD = "apiVersion: kubectl.config.k8s.io/v1beta1\nkind: Preference\n"

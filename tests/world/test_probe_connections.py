@@ -7,7 +7,7 @@ from pathlib import Path
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.facts.nodes import read_disk_pressure
 from kubectl_upgrade.model.names import NAMESPACE
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 from tests.lab.until import until
 from tests.world.api_server import Api
 

@@ -28,9 +28,9 @@ from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 from kubectl_upgrade.world import FactOutput, Json, Machine, Nodes, RealClock, World
-from kubectl_upgrade.world.hooks import HooksDirectory
-from kubectl_upgrade.world.kubernetes import KubernetesCluster
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.api.client import KubernetesCluster
+from kubectl_upgrade.world.hooks.directory import HooksDirectory
+from kubectl_upgrade.world.state.directory import DirectoryState
 from tests.world.kubeadm_objects import CLUSTER, CLUSTERS, machine_apis, objects
 from tests.world.real_api import api_server, asked, settled
 

@@ -5,11 +5,11 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.nodes import SshNodes
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
 from kubectl_upgrade.world.pending import open_waits
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.world.stubs import answering
 
 SLOW, OTHER = Machine("w1", "127.0.0.1"), Machine("w2", "127.0.0.1")

@@ -14,9 +14,9 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, UsageError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.ssh_session import Answer
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
+from kubectl_upgrade.world.ssh.session import Answer
 from tests.support import golden
 from tests.support.local_node import Sshd, Stub
 from tests.world.stubs import answering

@@ -12,11 +12,11 @@ import pytest
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.idle_sessions import IdleSessions
 from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell, sudo_probe
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.ssh_session import Session
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.idle_sessions import IdleSessions
+from kubectl_upgrade.world.ssh.options import SshOptions
+from kubectl_upgrade.world.ssh.session import Session
 from tests.lab.until import until
 from tests.support import golden
 from tests.support.local_node import Sshd, Stub

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
-from kubectl_upgrade.world.journal import JournalFile, read_entries
-from kubectl_upgrade.world.state import DirectoryState, default_root
+from kubectl_upgrade.world.state.directory import DirectoryState, default_root
+from kubectl_upgrade.world.state.journal import JournalFile, read_entries
 from tests.support import golden
 
 UID = "3f2b7c1e-0000-4000-8000-0123456789ab"
@@ -120,7 +120,7 @@ async def test_a_second_process_gets_the_first_ones_process_id(tmp_path: Path) -
 import asyncio
 from pathlib import Path
 from kubectl_upgrade.model.errors import LockedError
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.state.directory import DirectoryState
 for verb in (lambda s: s.begin("{UID}", "d"), lambda s: s.resume("{UID}")):
     try:
         asyncio.run(verb(DirectoryState(Path("{tmp_path}"))))
@@ -137,7 +137,7 @@ async def test_a_killed_process_holds_no_lock(tmp_path: Path) -> None:
     program = f"""
 import asyncio, os, signal
 from pathlib import Path
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.state.directory import DirectoryState
 journal = asyncio.run(DirectoryState(Path("{tmp_path}")).begin("{UID}", "d"))
 asyncio.run(journal.append({{"intent": "x"}}))
 os.kill(os.getpid(), signal.SIGKILL)

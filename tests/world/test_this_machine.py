@@ -16,7 +16,7 @@ CLIENT = """
 import asyncio, pathlib, sys
 from kubectl_upgrade.model.errors import LoginError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh import Ssh, SshOptions
+from kubectl_upgrade.world.ssh.client import Ssh, SshOptions
 
 async def main():
     ssh = Ssh(SshOptions(config=pathlib.Path("config").absolute()))

@@ -10,8 +10,8 @@ from socketserver import StreamRequestHandler, ThreadingTCPServer
 
 import pytest
 
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions
-from kubectl_upgrade.world.transport import proxy_of
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
+from kubectl_upgrade.world.api.transport import proxy_of
 from tests.support.local_node import Sshd
 from tests.world.api_server import Api, asking
 

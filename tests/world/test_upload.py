@@ -9,9 +9,9 @@ import pytest
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError
 from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Fence
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 
 FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")
 

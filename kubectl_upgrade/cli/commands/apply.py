@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.run import ApplyOptions
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
-    from kubectl_upgrade.world.backup_directory import BackupDirectory
+    from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
 
 @with_connection_flags

@@ -123,7 +123,7 @@ def _save(connection: Connection, keep: int | None, backup_to: Path | None, outp
     from kubectl_upgrade.cli.commands.backups_save import save
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.operations.save_backup import OnDemandBackup
-    from kubectl_upgrade.world.backup_directory import BackupDirectory
+    from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
     directory = BackupDirectory.at(backup_to) if backup_to is not None else None
     world, stop = connection.world(), Stop(command="backups save", sigterm_exits_143=True)

@@ -17,8 +17,8 @@ def bundle() -> None:
 
     kubectl upgrade-cp bundle | ssh root@w1 sh
     """
-    from kubectl_upgrade.world.bundle import Bundle
-    from kubectl_upgrade.world.nodes import BASE
+    from kubectl_upgrade.world.nodes.bundle import Bundle
+    from kubectl_upgrade.world.nodes.helper_client import BASE
 
     scripts = Bundle.lasting()
     directory = f"{BASE}/{scripts.name}"

@@ -8,8 +8,8 @@ from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.world.host_keys import ask_about_host_key
-from kubectl_upgrade.world.ssh_errors import SHOW_FINGERPRINT, UNKNOWN_HOST_KEY
+from kubectl_upgrade.world.ssh.errors import SHOW_FINGERPRINT, UNKNOWN_HOST_KEY
+from kubectl_upgrade.world.ssh.host_keys import ask_about_host_key
 
 
 @with_connection_flags

@@ -29,8 +29,8 @@ def report(
 
     kubectl upgrade-cp report -o html > run.html
     """
-    from kubectl_upgrade.world.state import default_root
-    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+    from kubectl_upgrade.world.state.directory import default_root
+    from kubectl_upgrade.world.state.stored_runs import chosen_run, stored_runs
 
     run = chosen_run(stored_runs(default_root()), wanted)
     sys.stdout.write(format_report(run.run, run.entries, output))

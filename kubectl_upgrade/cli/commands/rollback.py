@@ -127,8 +127,8 @@ def rollback(
 def earlier_waivers(short_run_id: str, checks: Collection[str], today: date) -> list[str]:
     """`--waive` flags for those of the checks that a run has waived. Empty if this machine has no record of the run."""
     from kubectl_upgrade.planfile.read import load_unchecked
-    from kubectl_upgrade.world.state import default_root
-    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+    from kubectl_upgrade.world.state.directory import default_root
+    from kubectl_upgrade.world.state.stored_runs import chosen_run, stored_runs
 
     try:
         text = chosen_run(stored_runs(default_root()), short_run_id).plan_text
@@ -169,8 +169,8 @@ def _run_prefix(which: str) -> str:
     if not which or (_RUN.fullmatch(which) and not Path(which).exists()):
         return which[:8]
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.world.state import default_root
-    from kubectl_upgrade.world.stored_runs import stored_runs
+    from kubectl_upgrade.world.state.directory import default_root
+    from kubectl_upgrade.world.state.stored_runs import stored_runs
 
     plan = load_plan(Path(which))
     begun = [run for run in stored_runs(default_root()) if run.plan == digest(plan)]

@@ -13,7 +13,7 @@ from kubectl_upgrade.cli.terminal.tables import write_table
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.world.stored_runs import StoredRun
+    from kubectl_upgrade.world.state.stored_runs import StoredRun
 
 _DAYS = 90
 
@@ -65,8 +65,8 @@ def runs(
 
     A run that can still be continued is never deleted.
     """
-    from kubectl_upgrade.world.state import default_root
-    from kubectl_upgrade.world.stored_runs import chosen_run, stored_runs
+    from kubectl_upgrade.world.state.directory import default_root
+    from kubectl_upgrade.world.state.stored_runs import chosen_run, stored_runs
 
     all_runs = stored_runs(default_root())
     if action is Action.SHOW:
@@ -139,7 +139,7 @@ def _print_output(run: StoredRun, form: Output) -> None:
 
 
 def _prune(old: list[StoredRun], *, yes: bool) -> None:
-    from kubectl_upgrade.world.stored_runs import remove
+    from kubectl_upgrade.world.state.stored_runs import remove
 
     for run in old:
         if yes:

@@ -24,9 +24,9 @@ from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.world import World
-    from kubectl_upgrade.world.hooks import HooksDirectory
-    from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
-    from kubectl_upgrade.world.ssh_options import SshOptions
+    from kubectl_upgrade.world.api.kubeconfig import Kubeconfig, KubernetesOptions
+    from kubectl_upgrade.world.hooks.directory import HooksDirectory
+    from kubectl_upgrade.world.ssh.options import SshOptions
 
 _EPILOG = "More flags, such as kubectl's connection flags and --ssh-jump: `kubectl upgrade-cp options`."
 _PROBE_SECONDS = 5.0
@@ -79,15 +79,15 @@ class Connection(SshFlags, KubectlFlags):
     def world(self) -> World:
         """The real World, from flags, environment variables and the settings file. Contacts nothing yet."""
         from kubectl_upgrade.world import RealClock, World
-        from kubectl_upgrade.world.bundle import Bundle
-        from kubectl_upgrade.world.credentials import Credentials
+        from kubectl_upgrade.world.api.client import KubernetesCluster
+        from kubectl_upgrade.world.api.credentials import Credentials
+        from kubectl_upgrade.world.api.kubeconfig import read
         from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
-        from kubectl_upgrade.world.kubeconfig import read
-        from kubectl_upgrade.world.kubernetes import KubernetesCluster
-        from kubectl_upgrade.world.nodes import SshNodes
+        from kubectl_upgrade.world.nodes.bundle import Bundle
+        from kubectl_upgrade.world.nodes.helper_client import SshNodes
         from kubectl_upgrade.world.own_pod import own_pod_uid
-        from kubectl_upgrade.world.ssh import Ssh
-        from kubectl_upgrade.world.state import DirectoryState, default_root
+        from kubectl_upgrade.world.ssh.client import Ssh
+        from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
         remember(self)  # with many clusters, each one has its own context
         settings = Settings(config_path())
@@ -133,7 +133,7 @@ class Connection(SshFlags, KubectlFlags):
 
     def ssh_options(self) -> SshOptions:
         """How to reach the nodes of the selected context."""
-        from kubectl_upgrade.world.kubeconfig import read
+        from kubectl_upgrade.world.api.kubeconfig import read
 
         return _for_cluster(self.configured_ssh(Settings(config_path())), read(self.options(0)))
 
@@ -148,7 +148,7 @@ def hooks_directory(
     settings: Settings, flag: Path | None, kubernetes: KubernetesOptions | None = None
 ) -> HooksDirectory:
     """The operator's hooks. `flag`: --hooks; `kubernetes`: how this call finds its cluster."""
-    from kubectl_upgrade.world.hooks import HooksDirectory
+    from kubectl_upgrade.world.hooks.directory import HooksDirectory
 
     chosen = settings.chosen("hooks", str(flag.absolute()) if flag else None)
     return HooksDirectory(chosen.value, kubernetes, chosen=chosen.source != "default")

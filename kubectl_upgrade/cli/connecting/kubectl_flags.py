@@ -10,7 +10,7 @@ from kubectl_upgrade.cli import topics
 from kubectl_upgrade.model.errors import UpgradeError
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+    from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 
 # contexts whose names are safe as part of a path, and in a command that is copied to a shell
 CONTEXT_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:+-]{0,199}")
@@ -33,7 +33,7 @@ def users(ctx: typer.Context) -> list[str]:
 
 
 def _from_kubeconfig(kind: Any, ctx: typer.Context) -> list[str]:
-    from kubectl_upgrade.world.kubeconfig import KubernetesOptions, names
+    from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, names
 
     try:
         return names(kind, KubernetesOptions(kubeconfig=ctx.params.get("kubeconfig") or ""))
@@ -135,8 +135,8 @@ class KubectlFlags:
     ] = 0
 
     def options(self, request_timeout_seconds: float) -> KubernetesOptions:
-        """The same flags for world/kubeconfig.py. Reads no file yet."""
-        from kubectl_upgrade.world.kubeconfig import KubernetesOptions
+        """The same flags for world/api/kubeconfig.py. Reads no file yet."""
+        from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions
 
         return KubernetesOptions(
             kubeconfig=self.kubeconfig,

@@ -15,7 +15,7 @@ from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.world.login.sudo_password import SudoPassword
-    from kubectl_upgrade.world.ssh_options import SshOptions
+    from kubectl_upgrade.world.ssh.options import SshOptions
 
 _CONTEXT = "{context}"
 
@@ -126,7 +126,7 @@ class SshFlags:
 
     def configured_ssh(self, settings: Settings) -> SshOptions:
         """How to reach the nodes, from flags, environment variables and the settings file."""
-        from kubectl_upgrade.world.ssh_options import SshOptions
+        from kubectl_upgrade.world.ssh.options import SshOptions
 
         config = settings.chosen("ssh.config", str(self.ssh_config.absolute()) if self.ssh_config else None).value
         return SshOptions(

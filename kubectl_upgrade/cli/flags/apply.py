@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.engine.campaigns.campaign import Campaign
     from kubectl_upgrade.engine.run_state.run import Limits
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.world.backup_directory import BackupDirectory
+    from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,7 +59,7 @@ class ApplyFlags:
 
     def backup_directory(self) -> BackupDirectory | None:
         """Create the directory for --backup-to. Raises UsageError if it is not writable."""
-        from kubectl_upgrade.world.backup_directory import BackupDirectory
+        from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
         return BackupDirectory.at(self.backup_to) if self.backup_to is not None else None
 

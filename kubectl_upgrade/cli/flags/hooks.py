@@ -17,7 +17,7 @@ from kubectl_upgrade.text.formatting import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.world.hooks import HooksDirectory
+    from kubectl_upgrade.world.hooks.directory import HooksDirectory
 
 NoHooks = Annotated[bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=topics.DRAINS)]
 

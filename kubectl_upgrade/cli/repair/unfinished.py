@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan | None, RepairPlan | None]:
     """The plan in the file. Without a file, this machine's unfinished repair, which has suspended any other run."""
-    from kubectl_upgrade.world.state import DirectoryState, default_root
+    from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
     if file is not None:
         from kubectl_upgrade.repair.plan import RepairPlan

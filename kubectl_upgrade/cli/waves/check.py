@@ -24,7 +24,7 @@ from kubectl_upgrade.report.fleet_check import ClusterCheck, check_from_facts, w
 from kubectl_upgrade.rules import oldest_supported, rules_for
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 from kubectl_upgrade.text.redaction import redacted
-from kubectl_upgrade.world.kubeconfig import names
+from kubectl_upgrade.world.api.kubeconfig import names
 
 if TYPE_CHECKING:
     from kubectl_upgrade.facts.gather import ProbeWorkers

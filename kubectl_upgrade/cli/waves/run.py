@@ -49,10 +49,10 @@ _USED_BY_CHILDREN = (
     "engine.apply",
     "operations.prepare",
     "report.run_summary",
-    "world.hooks",
-    "world.kubernetes",
-    "world.nodes",
-    "world.state",
+    "world.hooks.directory",
+    "world.api.client",
+    "world.nodes.helper_client",
+    "world.state.directory",
 )
 _FINISHED = {"done", "ready"}
 _WAITING = {"pending", "running", "waiting", "paused", "stopped"}

@@ -15,7 +15,7 @@ from kubectl_upgrade.cli.waves.directory import Member, Wave
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.operations.wave_state import ClusterState, cluster_state
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.world.kubeconfig import files_read_once
+from kubectl_upgrade.world.api.kubeconfig import files_read_once
 
 _AT_ONCE = 32
 

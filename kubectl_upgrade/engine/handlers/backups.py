@@ -13,7 +13,7 @@ from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.etcd import BackupEtcd
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import BACKUP_SUMS, Fence, Machine, World
-from kubectl_upgrade.world.backup_directory import NodeBackup
+from kubectl_upgrade.world.state.backup_directory import NodeBackup
 
 BACKUPS = "/var/backups/upgrade-cp"
 

@@ -27,7 +27,7 @@ from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, Machine, World
-from kubectl_upgrade.world.backup_directory import BackupDirectory
+from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.facts import Kubeadm
 from kubectl_upgrade.model.host.configuration import ConfiguredPaths
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.text.parse_errors import ParseError
-from kubectl_upgrade.world.bundle import ARGUMENT
+from kubectl_upgrade.world.nodes.bundle import ARGUMENT
 
 
 @parser

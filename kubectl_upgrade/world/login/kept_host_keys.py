@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.world.login.destination import HOST
-from kubectl_upgrade.world.state import default_root, private_directory
+from kubectl_upgrade.world.state.directory import default_root, private_directory
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.world.kubeconfig import Kubeconfig
+    from kubectl_upgrade.world.api.kubeconfig import Kubeconfig
 
 
 def directory_of(kubeconfig: Kubeconfig) -> Path:

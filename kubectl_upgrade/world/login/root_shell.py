@@ -36,7 +36,7 @@ def remote_shell(become: str, *, password: bool = False) -> str:
     It reads requests `MARK SIZE WORDS…`, each followed by a script of SIZE bytes, and runs /bin/sh with the words as
     root. After each request it prints the mark to both outputs. The script does not know the mark, so it cannot fake
     the end of its response. No shell expands the words. A script is received completely before it runs, and a truncated
-    one does nothing, because bundle.py wraps it in braces.
+    one does nothing, because world/nodes/bundle.py wraps it in braces.
     """
     return (_WITH_PASSWORD if password else _COMMAND).format(become=become, then=_EACH_REQUEST)
 

@@ -44,8 +44,8 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
-from kubectl_upgrade.world.state import DirectoryState
-from kubectl_upgrade.world.stored_runs import stored_runs
+from kubectl_upgrade.world.state.directory import DirectoryState
+from kubectl_upgrade.world.state.stored_runs import stored_runs
 from tests.repair.matrix import SCENARIOS
 from tests.repair.world import Site
 from tests.support.label_pools import labelled, policy_choices

@@ -9,10 +9,10 @@ import yaml
 
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.world import Fence, Machine
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.nodes import SshNodes
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.nodes.helper_client import SshNodes
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.options import SshOptions
 from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.operator import TO
 from tests.effects import recording

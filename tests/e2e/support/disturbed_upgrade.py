@@ -10,8 +10,8 @@ from pathlib import Path
 from subprocess import Popen
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.world.bundle import Bundle
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.nodes.bundle import Bundle
+from kubectl_upgrade.world.state.directory import DirectoryState
 from tests.e2e.support import plain_comparison
 from tests.e2e.support.nodes import kubelet_versions
 from tests.e2e.support.operator import TO, WAIVER, Operator, edit, stage

@@ -23,7 +23,7 @@ measure_slowness() {
         SLOWNESS=1
 }
 
-# Tell the client, which multiplies its own limits for this node (world/nodes.py).
+# Tell the client, which multiplies its own limits for this node (world/nodes/helper_client.py).
 report_slowness() {
     echo "upgrade-cp-slowness $SLOWNESS"
 }

@@ -6,8 +6,8 @@ from collections.abc import Awaitable, Callable
 
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.sudo_password import Status, SudoPassword
-from kubectl_upgrade.world.ssh_errors import SSH_FAILED, password_missing, password_rejected
-from kubectl_upgrade.world.ssh_session import Answer
+from kubectl_upgrade.world.ssh.errors import SSH_FAILED, password_missing, password_rejected
+from kubectl_upgrade.world.ssh.session import Answer
 
 # what `sudo -n` and sudo-rs print
 _DEMANDS = (": a password is required", ": interactive authentication is required")

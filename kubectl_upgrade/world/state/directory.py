@@ -16,8 +16,8 @@ from platformdirs.unix import Unix
 from kubectl_upgrade.model.errors import LockedError, PlanError, StepError, UsageError
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Journal, Json, KnownNodes, KnownRun, Machine, State
-from kubectl_upgrade.world.journal import JournalFile, is_completed, read_entries, sync
 from kubectl_upgrade.world.ownership import is_ours
+from kubectl_upgrade.world.state.journal import JournalFile, is_completed, read_entries, sync
 
 _RUN = re.compile(r"[0-9a-f]{32}")
 _NOTHING_DONE = "nothing was done"

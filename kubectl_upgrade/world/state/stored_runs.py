@@ -11,8 +11,8 @@ from kubectl_upgrade.model.errors import LockedError, StepError, UsageError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import last_event, time_of
 from kubectl_upgrade.world import Json
-from kubectl_upgrade.world.journal import read_entries, read_some_entries
-from kubectl_upgrade.world.state import DirectoryState
+from kubectl_upgrade.world.state.directory import DirectoryState
+from kubectl_upgrade.world.state.journal import read_entries, read_some_entries
 
 _JOURNAL = "journal.jsonl"
 _OUTLINE = journal_event.RunBegins, journal_event.RunEnding, journal_event.RunEnds

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.world import BACKUP_SUMS
-from kubectl_upgrade.world.backup_directory import NodeBackup
+from kubectl_upgrade.world.state.backup_directory import NodeBackup
 
 # It contains the cluster's UID, because many clusters have the same name. The copies of `apply` have no such file.
 _MARK = ".on-demand"

@@ -11,7 +11,7 @@ from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.destination import HOST
 from kubectl_upgrade.world.login.effective_config import effective_config
 from kubectl_upgrade.world.login.kept_host_keys import keep_key_of
-from kubectl_upgrade.world.ssh_options import SshOptions
+from kubectl_upgrade.world.ssh.options import SshOptions
 
 
 def ask_about_host_key(options: SshOptions, machine: Machine) -> None:

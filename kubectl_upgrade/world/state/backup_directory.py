@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubectl_upgrade.model.errors import StepError, UsageError
 from kubectl_upgrade.world import BACKUP_PARTS, BACKUP_SUMS
-from kubectl_upgrade.world.journal import sync
+from kubectl_upgrade.world.state.journal import sync
 
 # The snapshot and etcdutl are missing if an external etcd could not be saved, and etcdutl if the node has none.
 _ALWAYS_THERE = ("kubernetes.tar",)

@@ -19,7 +19,7 @@ from kubernetes.client.exceptions import ApiException
 
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.text.parse_errors import ParseError
-from kubectl_upgrade.world.kubeconfig import Kubeconfig, KubernetesOptions
+from kubectl_upgrade.world.api.kubeconfig import Kubeconfig, KubernetesOptions
 
 # what `call_api` raises when there is no response
 NO_ANSWER = (urllib3.exceptions.HTTPError, ApiException, OSError)

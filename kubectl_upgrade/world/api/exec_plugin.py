@@ -15,7 +15,7 @@ from typing import Any
 from kubectl_upgrade.documents.guarded_yaml import all_documents
 from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.world.kubeconfig_file import Entry
+from kubectl_upgrade.world.api.kubeconfig_file import Entry
 from kubectl_upgrade.world.pending import track_wait
 
 _GROUP = "client.authentication.k8s.io"

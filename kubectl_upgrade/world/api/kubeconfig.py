@@ -11,7 +11,7 @@ from typing import Literal
 from kubectl_upgrade.model.errors import AccessError, UsageError
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.text.parse_errors import parse_failure
-from kubectl_upgrade.world.kubeconfig_file import KINDS, Entry, read_file
+from kubectl_upgrade.world.api.kubeconfig_file import KINDS, Entry, read_file
 
 _FIX = "check kubectl config view, and whether kubectl get nodes works"
 _CA_KEYS = ("certificate-authority", "certificate-authority-data")

@@ -12,7 +12,7 @@ import urllib3
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, ConnectTimeoutError, NotFoundError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.world.credentials import Credential
+from kubectl_upgrade.world.api.credentials import Credential
 
 
 class Reply(NamedTuple):

@@ -5,8 +5,8 @@ import shlex
 
 from kubectl_upgrade.model.errors import AccessError, LoginError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.ssh_options import SshOptions
-from kubectl_upgrade.world.ssh_session import LONGEST_ANSWER, Answer
+from kubectl_upgrade.world.ssh.options import SshOptions
+from kubectl_upgrade.world.ssh.session import LONGEST_ANSWER, Answer
 
 SSH_FAILED = 255
 # the exit code of our scripts when systemd does not respond, for example while the node shuts down

@@ -23,9 +23,8 @@ from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.node import fact_seconds
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import FactOutput, Fence, Machine, Nodes, UnitStatus
-from kubectl_upgrade.world.bundle import ARGUMENT, Bundle, for_pipe, probe
-from kubectl_upgrade.world.download import Download
-from kubectl_upgrade.world.helper_answers import (
+from kubectl_upgrade.world.nodes.bundle import ARGUMENT, Bundle, for_pipe, probe
+from kubectl_upgrade.world.nodes.helper_answers import (
     LONGEST_OUTPUT,
     MARK,
     SEE_LEASE,
@@ -38,9 +37,10 @@ from kubectl_upgrade.world.helper_answers import (
     unexpected_answer,
     whole_lines,
 )
-from kubectl_upgrade.world.ssh import Ssh
-from kubectl_upgrade.world.ssh_errors import last_lines
-from kubectl_upgrade.world.ssh_session import Answer
+from kubectl_upgrade.world.nodes.received_file import Download
+from kubectl_upgrade.world.ssh.client import Ssh
+from kubectl_upgrade.world.ssh.errors import last_lines
+from kubectl_upgrade.world.ssh.session import Answer
 
 BASE = "/var/lib/upgrade-cp"
 _LONGEST_FETCH = 14400  # seconds, for 8 GiB at 600 KiB/s; ssh itself notices a dead connection

@@ -7,8 +7,8 @@ from typing import Literal, get_args
 from kubectl_upgrade.model.errors import AccessError, LockedError, NodeBusyError, NodeUnreachableError, StepError
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.world import FactOutput, Fence, Machine
-from kubectl_upgrade.world.ssh_errors import last_lines
-from kubectl_upgrade.world.ssh_session import Answer
+from kubectl_upgrade.world.ssh.errors import last_lines
+from kubectl_upgrade.world.ssh.session import Answer
 
 # our scripts begin each line of an answer with this; login scripts may print other lines before
 MARK = b"upgrade-cp: "

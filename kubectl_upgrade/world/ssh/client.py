@@ -18,16 +18,16 @@ import sh
 
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
-from kubectl_upgrade.world.forking import safe_fork
-from kubectl_upgrade.world.idle_sessions import IdleSessions
 from kubectl_upgrade.world.login.root_shell import remote_program, remote_shell, sudo_probe
 from kubectl_upgrade.world.login.sudo_password import SudoPassword
 from kubectl_upgrade.world.login.this_machine import LOCAL_SHELL, ThisMachine
 from kubectl_upgrade.world.pending import track_wait
-from kubectl_upgrade.world.ssh_errors import SSH_FAILED, is_refused_by_jump_host, is_refused_handshake, require_success
-from kubectl_upgrade.world.ssh_options import SshOptions, socket_directory
-from kubectl_upgrade.world.ssh_session import Answer, ErrorOutput, Session, kill, wait_or_kill
-from kubectl_upgrade.world.ssh_sudo import Sudo, demands_password
+from kubectl_upgrade.world.ssh.errors import SSH_FAILED, is_refused_by_jump_host, is_refused_handshake, require_success
+from kubectl_upgrade.world.ssh.forking import safe_fork
+from kubectl_upgrade.world.ssh.idle_sessions import IdleSessions
+from kubectl_upgrade.world.ssh.options import SshOptions, socket_directory
+from kubectl_upgrade.world.ssh.session import Answer, ErrorOutput, Session, kill, wait_or_kill
+from kubectl_upgrade.world.ssh.sudo import Sudo, demands_password
 
 # sshd allows 10 sessions per connection (MaxSessions); ssh would open another connection for the 11th
 _SESSIONS_PER_NODE = 8

@@ -14,8 +14,8 @@ from kubectl_upgrade.documents.limits import read_limited
 from kubectl_upgrade.model.errors import AccessError, RenewalError
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
-from kubectl_upgrade.world.exec_plugin import ExecPlugin, PluginError, PluginMissingError
-from kubectl_upgrade.world.kubeconfig import Kubeconfig
+from kubectl_upgrade.world.api.exec_plugin import ExecPlugin, PluginError, PluginMissingError
+from kubectl_upgrade.world.api.kubeconfig import Kubeconfig
 
 # a server that rejects every request must not make the plugin open one login prompt after another
 _LOGIN_INTERVAL = timedelta(minutes=1)

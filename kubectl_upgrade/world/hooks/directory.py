@@ -15,8 +15,8 @@ from tempfile import TemporaryDirectory
 from kubectl_upgrade.model.errors import PlanError, StepError, UsageError
 from kubectl_upgrade.model.names import AFTER_APPLY
 from kubectl_upgrade.world import HookCall, Hooks
-from kubectl_upgrade.world.hook_process import run_process
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions, for_kubectl
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, for_kubectl
+from kubectl_upgrade.world.hooks.process import run_process
 from kubectl_upgrade.world.ownership import is_ours
 
 # O_NONBLOCK: do not block if the path is a named pipe

@@ -3,7 +3,7 @@
 from collections.abc import Hashable
 from threading import Lock
 
-from kubectl_upgrade.world.ssh_session import Session
+from kubectl_upgrade.world.ssh.session import Session
 
 
 class IdleSessions:

@@ -24,12 +24,12 @@ from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import FIELD_MANAGER
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Cluster, Json
-from kubectl_upgrade.world.api_errors import BrokenConnectionError, Reply, no_answer, not_json, refusal
-from kubectl_upgrade.world.credentials import Credential, Credentials
-from kubectl_upgrade.world.kubeconfig import KubernetesOptions, kubeconfig_error, read
-from kubectl_upgrade.world.list_page import ListPage, NoListError
+from kubectl_upgrade.world.api.credentials import Credential, Credentials
+from kubectl_upgrade.world.api.errors import BrokenConnectionError, Reply, no_answer, not_json, refusal
+from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, kubeconfig_error, read
+from kubectl_upgrade.world.api.list_page import ListPage, NoListError
+from kubectl_upgrade.world.api.transport import NO_ANSWER, connect, server_and_proxy
 from kubectl_upgrade.world.pending import track_wait
-from kubectl_upgrade.world.transport import NO_ANSWER, connect, server_and_proxy
 
 _LOG = logging.getLogger(__name__)
 type _Parse = Callable[[BaseHTTPResponse], Any]

@@ -1,0 +1,1 @@
+"""Connects to the API server as client-go does, and sends requests to it."""

@@ -1,0 +1,1 @@
+"""Installs this tool's scripts on nodes, and calls them."""

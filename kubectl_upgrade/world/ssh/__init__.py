@@ -1,0 +1,1 @@
+"""Runs scripts on nodes over ssh, in persistent sessions."""
