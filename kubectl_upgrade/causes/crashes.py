@@ -7,7 +7,7 @@ import shlex
 from dataclasses import dataclass
 
 from kubectl_upgrade.causes.last_error import last_error, summarize_log_line
-from kubectl_upgrade.facts.pods import MIRROR
+from kubectl_upgrade.facts.pods.read import MIRROR
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.unknown import Unknown

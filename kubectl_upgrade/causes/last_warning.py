@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kubectl_upgrade.causes.last_error import summarize_log_line
-from kubectl_upgrade.facts.pods import UNFINISHED
+from kubectl_upgrade.facts.pods.read import UNFINISHED
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.awaited import AwaitedPod, PodSelector
 from kubectl_upgrade.text.formatting import visible

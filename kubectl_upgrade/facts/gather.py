@@ -6,21 +6,21 @@ from dataclasses import replace
 from itertools import groupby
 from typing import Literal, cast
 
-from kubectl_upgrade.facts import kubeadm_config, kubelet_config
 from kubectl_upgrade.facts.add_ons import kube_proxy_gates, read_add_ons, read_kube_proxy
-from kubectl_upgrade.facts.admission import pod_security_level, read_admission
+from kubectl_upgrade.facts.admission.dry_runs import pod_security_level, read_admission
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash, read_unsigned_kubelets
-from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.hosts import FACTS, Asked
 from kubectl_upgrade.facts.hosts.packages import images_question
+from kubectl_upgrade.facts.kubeadm import cluster_configuration, kubelet_config
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.machines.settings import with_settings
 from kubectl_upgrade.facts.network import read_pod_network
 from kubectl_upgrade.facts.nodes import read_nodes_apart
-from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pod_affinity import PartnerReader
-from kubectl_upgrade.facts.pods import (
+from kubectl_upgrade.facts.pods.affinity import PartnerReader
+from kubectl_upgrade.facts.pods.controllers import read_controllers
+from kubectl_upgrade.facts.pods.placement import read_volumes
+from kubectl_upgrade.facts.pods.read import (
     by_namespace,
     read_advertised_endpoint,
     read_moving_pods,
@@ -133,7 +133,7 @@ async def gather(
 
 async def read_kubeadm_config(api: Cluster) -> KubeadmConfig:
     """The cluster's kubeadm-config. If it has no controlPlaneEndpoint, the address of an API server is filled in."""
-    config = kubeadm_config.kubeadm_config(await _required_config_map(api, kubeadm_config.PATH))
+    config = cluster_configuration.kubeadm_config(await _required_config_map(api, cluster_configuration.PATH))
     if config.control_plane_endpoint:
         return config
     return replace(config, control_plane_endpoint=await read_advertised_endpoint(api))

@@ -4,8 +4,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.placement import claims_of, placement_of
-from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, moving_pod, must_move
+from kubectl_upgrade.facts.pods.placement import claims_of, placement_of
+from kubectl_upgrade.facts.pods.read import MIRROR, UNFINISHED, moving_pod, must_move
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import KeptPodShape

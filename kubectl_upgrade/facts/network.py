@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from kubectl_upgrade.facts.add_ons import DAEMON_SETS, DNS_LABEL, is_network_plugin
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED, controller, match_labels
+from kubectl_upgrade.facts.pods.read import UNFINISHED, controller, match_labels
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.cluster.network import NetworkDaemon, PodNetwork

@@ -4,11 +4,11 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.decisions.pod_destinations import Destinations
-from kubectl_upgrade.facts.controllers import read_controllers
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pods import UNFINISHED, controller, qualified_kind
+from kubectl_upgrade.facts.pods.controllers import read_controllers
+from kubectl_upgrade.facts.pods.placement import read_volumes
+from kubectl_upgrade.facts.pods.read import UNFINISHED, controller, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.model.cluster.workloads import JOB, Controllers

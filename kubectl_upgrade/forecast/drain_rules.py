@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from kubectl_upgrade.facts.pods import PdbMatcher, controller, moving_pod, must_move
+from kubectl_upgrade.facts.pods.read import PdbMatcher, controller, moving_pod, must_move
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.forecast.census import Census
 from kubectl_upgrade.model.cluster.local_volumes import is_named

@@ -5,8 +5,8 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pod_images import read_pod_images
-from kubectl_upgrade.facts.pods import by_namespace, read_pdbs
+from kubectl_upgrade.facts.pods.images import read_pod_images
+from kubectl_upgrade.facts.pods.read import by_namespace, read_pdbs
 from kubectl_upgrade.forecast.census import read_census
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, CopyError, Relay, TimeLimitError
 from kubectl_upgrade.forecast.drain_rules import DrainRules, Move, allowed_evictions

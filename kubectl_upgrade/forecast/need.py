@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
-from kubectl_upgrade.facts.pods import MIRROR, UNFINISHED, controller, must_move, read_pdbs
+from kubectl_upgrade.facts.pods.read import MIRROR, UNFINISHED, controller, must_move, read_pdbs
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import NodeHealthShape
 from kubectl_upgrade.forecast.drains import Drains

@@ -7,7 +7,7 @@ and node selectors, and its owner may be of any kind.
 from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 
-from kubectl_upgrade.facts.placement import node_name_manager
+from kubectl_upgrade.facts.pods.placement import node_name_manager
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 

@@ -6,8 +6,8 @@ others, such as a lack of capacity.
 
 from dataclasses import replace
 
-from kubectl_upgrade.facts.admission import read_required_webhooks
-from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
+from kubectl_upgrade.facts.admission.dry_runs import read_required_webhooks
+from kubectl_upgrade.facts.admission.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.forecast.result import Effect, Forecast
 from kubectl_upgrade.model.cluster.webhooks import Need
 from kubectl_upgrade.model.unknown import Unknown

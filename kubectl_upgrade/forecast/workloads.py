@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import controller, must_move
+from kubectl_upgrade.facts.pods.read import controller, must_move
 from kubectl_upgrade.forecast.cluster_copy import deletion
 from kubectl_upgrade.forecast.drain_rules import DrainRules, Move
 from kubectl_upgrade.forecast.replacement import registry_needs, replacement, why_not_judged

@@ -12,7 +12,6 @@ from kubectl_upgrade.checks.external_etcd import snapshot_images
 from kubectl_upgrade.checks.single_replicas import drained_single_replicas
 from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.facts.api_writers import read_api_writers
-from kubectl_upgrade.facts.config_maps import read_config_maps, read_replaced_objects
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.gather import (
     ProbeWorkers,
@@ -29,8 +28,9 @@ from kubectl_upgrade.facts.hosts.packages import (
     offers_question,
     updates_question,
 )
+from kubectl_upgrade.facts.kubeadm.config_maps import read_config_maps, read_replaced_objects
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
-from kubectl_upgrade.facts.pod_images import read_pod_images, read_tag_digests
+from kubectl_upgrade.facts.pods.images import read_pod_images, read_tag_digests
 from kubectl_upgrade.model.errors import AccessError, ApiError, PreflightError, UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.download_index import VerifiedDownloads

@@ -17,7 +17,7 @@ from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StepError, StoppedError, UpgradeError

@@ -14,9 +14,9 @@ from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS, unkno
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.gather import MANY_WORKERS, sample
-from kubectl_upgrade.facts.kubeadm_config import PATH, emulation
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, emulation
 from kubectl_upgrade.facts.nodes import read_node, read_nodes
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.cluster.kubeadm_config import LONGEST_EMULATION
 from kubectl_upgrade.model.cluster.nodes import NodeObject

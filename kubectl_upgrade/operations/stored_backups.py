@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.facts import HostFacts

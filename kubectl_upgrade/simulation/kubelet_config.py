@@ -5,7 +5,7 @@ from typing import Any
 import yaml
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.facts.kubelet_config import last_change, last_upload
+from kubectl_upgrade.facts.kubeadm.kubelet_config import last_change, last_upload
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.kept_settings import planned_settings

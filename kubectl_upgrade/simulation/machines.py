@@ -6,7 +6,7 @@ from datetime import timedelta
 from ipaddress import ip_address
 from math import inf
 
-from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.pods.read import must_move
 from kubectl_upgrade.model.cluster.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 
-from kubectl_upgrade.facts.kubeadm_config import PATH
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH
 from kubectl_upgrade.model.errors import ConflictError, StepError
 from kubectl_upgrade.steps.base import Permission, StepContext
 from kubectl_upgrade.world import Json

@@ -1,7 +1,7 @@
 """Steps of a two-step upgrade: the new control planes emulate the previous minor until the operator continues."""
 
-from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, emulation, kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_emulation, without_emulation
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, KubeadmConfig
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, EMULATION_ANNOTATION

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from functools import partial
 
 from kubectl_upgrade.facts.add_ons import proxy_gates
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import without_feature_gates
-from kubectl_upgrade.facts.kubelet_config import feature_gates
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import without_feature_gates
+from kubectl_upgrade.facts.kubeadm.kubelet_config import feature_gates
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.host.configuration import ComponentFlags, gate_setting
 from kubectl_upgrade.model.unknown import Unknown

@@ -3,8 +3,8 @@
 from dataclasses import replace
 from typing import Annotated
 
-from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import extra_args, with_extra_args
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import extra_args, with_extra_args
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.plan.types import Pattern, Size
 from kubectl_upgrade.model.versions import Version

@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from kubectl_upgrade.facts.machines.membership import objects_of_cluster
 from kubectl_upgrade.facts.machines.read import read_machines
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pods import moving_pod, read_moving_pods
+from kubectl_upgrade.facts.pods.placement import read_volumes
+from kubectl_upgrade.facts.pods.read import moving_pod, read_moving_pods
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.errors import StepError

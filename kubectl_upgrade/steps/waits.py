@@ -8,7 +8,7 @@ from typing import Annotated
 
 from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem
 from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited, PodSelector
 from kubectl_upgrade.model.cluster.apiserver import Apiserver

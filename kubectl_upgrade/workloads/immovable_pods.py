@@ -8,8 +8,8 @@ from math import inf
 from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import list_volumes, read_volumes
-from kubectl_upgrade.facts.pod_affinity import PartnerReader
+from kubectl_upgrade.facts.pods.affinity import PartnerReader
+from kubectl_upgrade.facts.pods.placement import list_volumes, read_volumes
 from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
 from kubectl_upgrade.model.cluster.placement import Volumes
 from kubectl_upgrade.model.errors import ApiError

@@ -1,6 +1,7 @@
 """Decides which local data a workload loses in a drain or a rollout.
 
-Checks, drains, rollouts, the review and the result all use it. facts/local_volumes.py tells state from scratch space.
+Checks, drains, rollouts, the review and the result all use it. facts/pods/local_volumes.py tells state from scratch
+space.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,7 @@
 """Finds the labels that a node has lost, and that its former workloads still need."""
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import UNFINISHED
+from kubectl_upgrade.facts.pods.read import UNFINISHED
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.workloads.health import DAEMON_SET, Workload
 from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished, selected_labels

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.names import HARMLESS_TAINTS
 from kubectl_upgrade.text.units import amount

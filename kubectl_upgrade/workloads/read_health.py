@@ -16,9 +16,9 @@ from math import inf
 from operator import itemgetter
 from typing import Any
 
-from kubectl_upgrade.facts.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
-from kubectl_upgrade.facts.pods import UNFINISHED, PdbMatcher, read_pdbs
+from kubectl_upgrade.facts.pods.declared_times import probe_seconds, start_seconds
+from kubectl_upgrade.facts.pods.read import UNFINISHED, PdbMatcher, read_pdbs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.shapes import NodeHealthShape, OwnerShape, ReplicaShape
 from kubectl_upgrade.model.cluster.endpoint import EndpointSeen

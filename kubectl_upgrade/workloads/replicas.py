@@ -8,7 +8,7 @@ from math import inf
 from sys import intern
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pods import MIRROR, controller, qualified_kind
+from kubectl_upgrade.facts.pods.read import MIRROR, controller, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.cluster.workloads import may_serve_without_restarts
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS

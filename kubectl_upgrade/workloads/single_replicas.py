@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubectl_upgrade.facts.pods import PdbMatcher, controller, pdb_matcher
+from kubectl_upgrade.facts.pods.read import PdbMatcher, controller, pdb_matcher
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.workloads import SingleReplica
 from kubectl_upgrade.world import Cluster, Json

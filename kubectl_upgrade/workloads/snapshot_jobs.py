@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.workloads.health import POD, Workload
 from kubectl_upgrade.workloads.replicas import created_at, epoch_seconds

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 from zlib import crc32
 
-from kubectl_upgrade.facts.declared_times import probe_seconds
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.declared_times import probe_seconds
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.workloads.health import Replica
 from kubectl_upgrade.workloads.replicas import (

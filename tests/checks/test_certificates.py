@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.certificates import Certificate, CertificateAuthority, Certificates
 from kubectl_upgrade.model.unknown import Unknown

@@ -9,8 +9,8 @@ from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.checks.configuration import how_to_disable
 from kubectl_upgrade.decisions.kubelet_endpoint import may_use_endpoint
-from kubectl_upgrade.facts import kubelet_config
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm import kubelet_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.cluster.kubeadm_config import Broken
 from kubectl_upgrade.model.facts import Facts, HostFacts

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.cluster.workloads import Controllers, Job, StatefulSet
 from kubectl_upgrade.model.unknown import Unknown

@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.facts.kubelet_config import fields
+from kubectl_upgrade.facts.kubeadm.kubelet_config import fields
 from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, ManagerState, Setting
 from tests.support import golden

@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
 from kubectl_upgrade.checks.stored_data import storage_settings
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.host.configuration import Difference, Rendered, component_flags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version

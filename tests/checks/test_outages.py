@@ -4,8 +4,8 @@ import pytest
 
 from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.placement import list_volumes
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.placement import list_volumes
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.simulation.api_paths import VOLUMES
 from kubectl_upgrade.simulation.world import simulated_world

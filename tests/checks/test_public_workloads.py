@@ -10,7 +10,7 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.cluster.placement import PersistentVolume
 from kubectl_upgrade.workloads.local_data import LocalData
 from tests.support.sample_facts import sample_facts

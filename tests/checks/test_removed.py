@@ -9,7 +9,7 @@ from kubectl_upgrade.checks import CHECKS, blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext, Level
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.facts.kubelet_config import feature_gates
+from kubectl_upgrade.facts.kubeadm.kubelet_config import feature_gates
 from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse, DeprecatedApi
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.configuration import ComponentFlags

@@ -9,7 +9,7 @@ from kubectl_upgrade.checks.base import CheckContext
 from kubectl_upgrade.decisions.kept_settings import Names, settings_to_keep
 from kubectl_upgrade.decisions.reconfiguration import new_settings
 from kubectl_upgrade.facts.hosts import FACTS
-from kubectl_upgrade.facts.kubelet_config import last_change, last_upload
+from kubectl_upgrade.facts.kubeadm.kubelet_config import last_change, last_upload
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown

@@ -6,8 +6,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from kubectl_upgrade.facts.kubeadm_config import PATH
-from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.state import Folder

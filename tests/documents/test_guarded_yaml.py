@@ -4,11 +4,11 @@ import pytest
 
 from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document, only_document
 from kubectl_upgrade.facts.add_ons import proxy_gates
-from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.hosts.files import NodeFile
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating
-from kubectl_upgrade.facts.kubelet_config import fail_swap_on
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.config_maps import settings_of
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import why_not_emulating
+from kubectl_upgrade.facts.kubeadm.kubelet_config import fail_swap_on
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.text.parse_errors import ParseError
 

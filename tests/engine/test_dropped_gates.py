@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from kubectl_upgrade.engine.preflight.permissions import permissions_for
-from kubectl_upgrade.facts.kubeadm_config_edits import without_feature_gates
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import without_feature_gates
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.names import FIELD_MANAGER
 from kubectl_upgrade.model.versions import Version

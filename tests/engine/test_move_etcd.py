@@ -8,8 +8,8 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.hosts.manifests import manifests
-from kubectl_upgrade.facts.kubeadm_config import PATH
-from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.model.errors import PlanError, PreflightError, StepError, StoppedError
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
 from kubectl_upgrade.planfile.plan import Plan

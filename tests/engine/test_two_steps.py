@@ -7,8 +7,8 @@ import pytest
 from kubectl_upgrade.cli.commands.status import lines
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.facts.gather import gather
-from kubectl_upgrade.facts.kubeadm_config import PATH, kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_emulation, without_emulation
 from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.versions import Version

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.facts.controllers import read_controllers
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.controllers import read_controllers
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.holds import unfinished_work

@@ -5,7 +5,7 @@ from typing import Any, cast
 
 import pytest
 
-from kubectl_upgrade.facts.admission import outcome_of, read_admission
+from kubectl_upgrade.facts.admission.dry_runs import outcome_of, read_admission
 from kubectl_upgrade.model.cluster.apiserver import Admission
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.admission import Webhook

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.facts.config_maps import settings_of
-from kubectl_upgrade.facts.kubeadm_config_edits import with_emulation, with_etcd_tag
+from kubectl_upgrade.facts.kubeadm.config_maps import settings_of
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_emulation, with_etcd_tag
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION

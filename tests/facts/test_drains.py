@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.facts.pods import moving_pod, must_move, pdb_matcher, read_moving_pods, selector
+from kubectl_upgrade.facts.pods.read import moving_pod, must_move, pdb_matcher, read_moving_pods, selector
 from kubectl_upgrade.model.cluster.local_volumes import LocalVolume
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.simulation.api_paths import PODS

@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating, with_emulation, without_emulation
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import why_not_emulating, with_emulation, without_emulation
 from kubectl_upgrade.model.cluster.kubeadm_config import emulated_line
 from tests.support import golden
 

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_etcd_tag
 
 BY_KUBEADM = """\
 apiServer:

@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
-from kubectl_upgrade.facts.kubelet_config import fields
+from kubectl_upgrade.facts.kubeadm.kubelet_capacity import shrinking_fields
+from kubectl_upgrade.facts.kubeadm.kubelet_config import fields
 
 
 def shrinking(before: str, after: str) -> tuple[str, ...]:

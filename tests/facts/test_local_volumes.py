@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.cluster.local_volumes import SAFE_TO_EVICT, SAFE_VOLUMES
 from tests.support.data_apps import empty_dir, host_path
 

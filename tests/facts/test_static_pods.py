@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kubectl_upgrade.facts.pods import static_pod
+from kubectl_upgrade.facts.pods.read import static_pod
 
 IMAGE = "registry:5000/kube-apiserver:v1.34.4"
 

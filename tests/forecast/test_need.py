@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.facts.pods import MIRROR
+from kubectl_upgrade.facts.pods.read import MIRROR
 from kubectl_upgrade.forecast.drains import Drains, DrainStage
 from kubectl_upgrade.forecast.need import cannot_block
 from kubectl_upgrade.model.errors import ApiError

@@ -8,7 +8,7 @@ import yaml
 
 from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
 from kubectl_upgrade.checks.stored_data import storage_settings
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.host.configuration import Rendered
 from kubectl_upgrade.model.versions import Version
 from tests.support.checks import with_host

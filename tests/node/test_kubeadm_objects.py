@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubectl_upgrade.decisions.kept_settings import Names, is_somebodys, settings_to_keep
-from kubectl_upgrade.facts.config_maps import settings_of
+from kubectl_upgrade.facts.kubeadm.config_maps import settings_of
 from kubectl_upgrade.model.host.configuration import Difference
 from kubectl_upgrade.model.unknown import Unknown
 from tests.lab.spec import DEFAULT_VERSION

@@ -3,7 +3,7 @@
 import pytest
 
 from kubectl_upgrade.facts.hosts.kubeadm import configured_paths_question
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.host.configuration import ConfiguredPaths, Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from tests.support.node.etcd_member import MANIFEST

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.facts import kubelet_config
+from kubectl_upgrade.facts.kubeadm import kubelet_config
 from kubectl_upgrade.model.cluster.machines import Machines, NodeOwner
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.host.packages import Offers, Packages

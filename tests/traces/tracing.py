@@ -4,8 +4,8 @@ from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from kubectl_upgrade.facts import kubeadm_config
 from kubectl_upgrade.facts.hosts import RECORDED
+from kubectl_upgrade.facts.kubeadm import cluster_configuration
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.host.download_index import DownloadedFile
 from kubectl_upgrade.world import Clock, Cluster, FactOutput, Fence, Machine, Nodes, UnitStatus
@@ -105,7 +105,7 @@ class TracingNodes(Nodes):
 
     async def _version(self) -> str:
         try:
-            raw = await self._cluster.get(kubeadm_config.PATH)
+            raw = await self._cluster.get(cluster_configuration.PATH)
         except UpgradeError:
             return ""
-        return str(kubeadm_config.kubeadm_config(raw).kubernetes_version)
+        return str(cluster_configuration.kubeadm_config(raw).kubernetes_version)

@@ -6,7 +6,7 @@ from typing import Any, TypedDict
 import pytest
 
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.pods import moving_pod, must_move
+from kubectl_upgrade.facts.pods.read import moving_pod, must_move
 from kubectl_upgrade.facts.shapes import NodeShape, PodShape
 from kubectl_upgrade.simulation.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.sample import sample

@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.add_ons import read_kube_proxy
 from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.cluster.apiserver import Apiserver
 from kubectl_upgrade.model.cluster.etcd import Etcd

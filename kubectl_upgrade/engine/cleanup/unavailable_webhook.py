@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
-from kubectl_upgrade.facts.admission import failed_webhook, read_required_webhooks
-from kubectl_upgrade.facts.webhook_rules import TOKEN, Webhook
+from kubectl_upgrade.facts.admission.dry_runs import failed_webhook, read_required_webhooks
+from kubectl_upgrade.facts.admission.webhook_rules import TOKEN, Webhook
 from kubectl_upgrade.model.cluster.webhooks import policy_patches
 from kubectl_upgrade.model.errors import AccessError, ApiError, StepError, UpgradeError
 from kubectl_upgrade.world import Cluster

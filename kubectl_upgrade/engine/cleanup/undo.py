@@ -12,8 +12,8 @@ from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run, step_context
-from kubectl_upgrade.facts.kubeadm_config import PATH, emulation, kubeadm_config
-from kubectl_upgrade.facts.kubeadm_config_edits import with_etcd_tag
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, emulation, kubeadm_config
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_etcd_tag
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.pods import moving_pod
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.run import journal_event

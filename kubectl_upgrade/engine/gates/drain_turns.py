@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.pods.read import must_move
 from kubectl_upgrade.model.cluster.nodes import Pdb
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown

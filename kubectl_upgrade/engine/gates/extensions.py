@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.controllers import read_controller
-from kubectl_upgrade.facts.declared_times import probe_seconds, run_seconds, stop_seconds
-from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move
+from kubectl_upgrade.facts.pods.controllers import read_controller
+from kubectl_upgrade.facts.pods.declared_times import probe_seconds, run_seconds, stop_seconds
+from kubectl_upgrade.facts.pods.read import UNFINISHED, moving_pod, must_move
 from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.plan.window import Window

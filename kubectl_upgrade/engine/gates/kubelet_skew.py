@@ -3,7 +3,7 @@
 from kubectl_upgrade.engine.run_state.history import non_disruptive_stages
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
 from kubectl_upgrade.planfile.plan import Hop

@@ -23,13 +23,13 @@ from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.facts.certificates import unrenewed_serving_certificates
-from kubectl_upgrade.facts.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.facts.hosts.packages import changed_files_question
 from kubectl_upgrade.facts.kept_pods import ask_for_kept_pods
+from kubectl_upgrade.facts.kubeadm.config_maps import read_replaced_objects
 from kubectl_upgrade.facts.machines.dry_runs import with_dry_runs
 from kubectl_upgrade.facts.pace import Pace, pace_of
-from kubectl_upgrade.facts.pod_images import read_pod_images
+from kubectl_upgrade.facts.pods.images import read_pod_images
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, PlanError, PreflightError
 from kubectl_upgrade.model.facts import Facts

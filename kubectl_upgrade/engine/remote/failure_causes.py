@@ -23,7 +23,7 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.health import health as parse_health
-from kubectl_upgrade.facts.pod_images import read_nodes_with
+from kubectl_upgrade.facts.pods.images import read_nodes_with
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, UpgradeError

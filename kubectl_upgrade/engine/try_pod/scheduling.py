@@ -9,7 +9,7 @@ from http import HTTPStatus
 
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered, until
 from kubectl_upgrade.engine.try_pod.manifest import NAME_PREFIX, pod_name
-from kubectl_upgrade.facts.pods import UNFINISHED, is_test_pod, must_move
+from kubectl_upgrade.facts.pods.read import UNFINISHED, is_test_pod, must_move
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError, StepError
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE, TEST_POD_NAMESPACES
 from kubectl_upgrade.text.redaction import redacted

@@ -5,7 +5,7 @@ import re
 from http import HTTPStatus
 
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.facts.pods import MIRROR, static_pod
+from kubectl_upgrade.facts.pods.read import MIRROR, static_pod
 from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse, ConnectionHold, DeprecatedApi, KubeletAnswer
 from kubectl_upgrade.model.cluster.etcd import Etcd, EtcdEndpoint, EtcdMember, EtcdService
 from kubectl_upgrade.model.facts import Components, StaticPod

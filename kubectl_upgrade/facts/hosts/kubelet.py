@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.facts.hosts.files import kubelet_patches, parsed_document
 from kubectl_upgrade.facts.hosts.lines import Lines, UnreadableError, parser
-from kubectl_upgrade.facts.kubelet_capacity import shrinking_fields
-from kubectl_upgrade.facts.kubelet_config import fields
+from kubectl_upgrade.facts.kubeadm.kubelet_capacity import shrinking_fields
+from kubectl_upgrade.facts.kubeadm.kubelet_config import fields
 from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.facts import Kubelet
 from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings

@@ -6,7 +6,7 @@ from typing import Any
 
 from kubectl_upgrade.facts.hosts.files import NodeFile, files, kubelet_patches
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
-from kubectl_upgrade.facts.kubelet_config import image_verification
+from kubectl_upgrade.facts.kubeadm.kubelet_config import image_verification
 from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, ManagerState, Setting
 from kubectl_upgrade.text.parse_errors import ParseError
 

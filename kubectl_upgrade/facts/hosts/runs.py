@@ -5,10 +5,10 @@ import re
 from base64 import b64decode
 from dataclasses import replace
 
-from kubectl_upgrade.facts.config_maps import settings_of
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.facts.hosts.rendered import manifest_digests
-from kubectl_upgrade.facts.kubeadm_config import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
+from kubectl_upgrade.facts.kubeadm.config_maps import settings_of
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.host.configuration import Settings

@@ -6,7 +6,7 @@ from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.machines.objects import drain_limit
 from kubectl_upgrade.facts.machines.progress import node_name
 from kubectl_upgrade.facts.machines.settings import read_eviction_limit
-from kubectl_upgrade.facts.pods import by_namespace, moving_pod, must_move, read_pdbs
+from kubectl_upgrade.facts.pods.read import by_namespace, moving_pod, must_move, read_pdbs
 from kubectl_upgrade.model.cluster.machines import MACHINE_CONTROLLER
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Cluster, Json

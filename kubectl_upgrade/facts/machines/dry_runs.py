@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Literal
 
-from kubectl_upgrade.facts.admission import outcome_of
+from kubectl_upgrade.facts.admission.dry_runs import outcome_of
 from kubectl_upgrade.facts.machines.objects import rollout_patch
 from kubectl_upgrade.model.cluster.machines import ClusterObject, DeploymentObject, RefusedPatch
 from kubectl_upgrade.model.errors import ApiError, NotFoundError

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.machines import (
     MACHINE_CONTROLLER,
     ClusterApi,

@@ -14,7 +14,7 @@ from kubectl_upgrade.facts.machines.objects import (
     strategy_of,
     version_in,
 )
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.machines import ClusterObject, MachineApi
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError

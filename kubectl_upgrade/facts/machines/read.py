@@ -14,7 +14,7 @@ from kubectl_upgrade.facts.machines.objects import (
     owner_text,
     pool_object,
 )
-from kubectl_upgrade.facts.pods import controller
+from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.machines import (
     ClusterApi,
     ClusterObject,

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, moving_pod
+from kubectl_upgrade.facts.pods.read import PdbMatcher, by_namespace, moving_pod
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.unknown import Maybe, Unknown

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Literal
 
 from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS, DRAIN_SECONDS, WaitLimit
-from kubectl_upgrade.facts.pods import PdbMatcher, by_namespace, controller, moving_pod, must_move
+from kubectl_upgrade.facts.pods.read import PdbMatcher, by_namespace, controller, moving_pod, must_move
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.cluster.nodes import MovingPod

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.facts.pods import controller, moving_pod, qualified_kind
+from kubectl_upgrade.facts.pods.read import controller, moving_pod, qualified_kind
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.text.formatting import some_of

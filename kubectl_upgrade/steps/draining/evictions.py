@@ -14,8 +14,8 @@ from datetime import datetime
 from functools import partial
 
 from kubectl_upgrade.decisions.wait_limit import WaitLimit
-from kubectl_upgrade.facts.declared_times import stop_seconds
-from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.pods.declared_times import stop_seconds
+from kubectl_upgrade.facts.pods.read import must_move
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod, read_pdbs
+from kubectl_upgrade.facts.pods.read import PdbMatcher, moving_pod, read_pdbs
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.cluster.nodes import Pdb

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
-from kubectl_upgrade.facts.pods import match_labels
+from kubectl_upgrade.facts.pods.read import match_labels
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError

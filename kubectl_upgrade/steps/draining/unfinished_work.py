@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from kubectl_upgrade.decisions.wait_limit import WaitLimit
-from kubectl_upgrade.facts.controllers import read_controller
-from kubectl_upgrade.facts.declared_times import run_seconds
-from kubectl_upgrade.facts.pods import PdbMatcher, moving_pod
+from kubectl_upgrade.facts.pods.controllers import read_controller
+from kubectl_upgrade.facts.pods.declared_times import run_seconds
+from kubectl_upgrade.facts.pods.read import PdbMatcher, moving_pod
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, Controllers
 from kubectl_upgrade.model.errors import StepError

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Protocol
 
 from kubectl_upgrade.decisions.wait_limit import WaitLimit
-from kubectl_upgrade.facts.declared_times import stop_seconds
+from kubectl_upgrade.facts.pods.declared_times import stop_seconds
 from kubectl_upgrade.model.errors import AccessError, StepError
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.world import Json

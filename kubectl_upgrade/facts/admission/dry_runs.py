@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import product
 
-from kubectl_upgrade.facts import kubeadm_config, kubelet_config
-from kubectl_upgrade.facts.boot_webhooks import read_boot_webhooks
+from kubectl_upgrade.facts.admission.boot_webhooks import read_boot_webhooks
+from kubectl_upgrade.facts.admission.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webhook, required_webhooks
+from kubectl_upgrade.facts.admission.webhook_servers import WebhookReader, read_served_webhooks
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
-from kubectl_upgrade.facts.webhook_rules import REGISTERED, WEBHOOK_KINDS, Webhook, required_webhooks
-from kubectl_upgrade.facts.webhook_servers import WebhookReader, read_served_webhooks
+from kubectl_upgrade.facts.kubeadm import cluster_configuration, kubelet_config
 from kubectl_upgrade.model.cluster.apiserver import Admission, DryRun, Outcome, RequiredWebhook
 from kubectl_upgrade.model.cluster.network import NetworkDaemon
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
@@ -194,7 +194,7 @@ def _requests(repository: str, node: str) -> tuple[_Request, ...]:
         _create("Pod", "pods", f"{_CORE}/pods", spec),
         _patch("Deployment", "coredns", "deployments.apps", f"{_APPS}/deployments/coredns", template),
         _patch("DaemonSet", "kube-proxy", "daemonsets.apps", f"{_APPS}/daemonsets/kube-proxy", template),
-        _patch("ConfigMap", "kubeadm-config", "configmaps", kubeadm_config.PATH, mark),
+        _patch("ConfigMap", "kubeadm-config", "configmaps", cluster_configuration.PATH, mark),
         _patch("ConfigMap", "kubelet-config", "configmaps", kubelet_config.PATH, mark),
     ]
     if node:

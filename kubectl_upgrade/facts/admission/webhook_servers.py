@@ -5,13 +5,13 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from kubectl_upgrade.decisions.pod_destinations import Destinations
-from kubectl_upgrade.facts import webhook_rules as rules
+from kubectl_upgrade.facts.admission import webhook_rules as rules
+from kubectl_upgrade.facts.admission.webhook_rules import Request, Webhook
 from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.placement import read_volumes
-from kubectl_upgrade.facts.pods import UNFINISHED, moving_pod, must_move, selector
+from kubectl_upgrade.facts.pods.placement import read_volumes
+from kubectl_upgrade.facts.pods.read import UNFINISHED, moving_pod, must_move, selector
 from kubectl_upgrade.facts.shapes import PodShape
-from kubectl_upgrade.facts.webhook_rules import Request, Webhook
 from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
 from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
 from kubectl_upgrade.model.cluster.webhooks import Need, ServedWebhook

@@ -8,10 +8,10 @@ from datetime import datetime
 from functools import lru_cache
 from sys import intern
 
-from kubectl_upgrade.facts.declared_times import probe_seconds
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.local_volumes import local_volumes_of
-from kubectl_upgrade.facts.placement import claims_of, placement_of
+from kubectl_upgrade.facts.pods.declared_times import probe_seconds
+from kubectl_upgrade.facts.pods.local_volumes import local_volumes_of
+from kubectl_upgrade.facts.pods.placement import claims_of, placement_of
 from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_line

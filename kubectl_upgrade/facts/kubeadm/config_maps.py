@@ -11,8 +11,8 @@ from kubectl_upgrade.decisions.kept_settings import WORKLOADS
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.add_ons import corefile_settings
 from kubectl_upgrade.facts.forbidden import if_there
-from kubectl_upgrade.facts.kubeadm_config import emulation
-from kubectl_upgrade.facts.kubelet_config import has_value
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import emulation
+from kubectl_upgrade.facts.kubeadm.kubelet_config import has_value
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.host.configuration import Settings

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Sequence
 
-from kubectl_upgrade.facts import webhook_rules as rules
-from kubectl_upgrade.facts.pods import moving_pod
-from kubectl_upgrade.facts.webhook_rules import Webhook
-from kubectl_upgrade.facts.webhook_servers import WebhookReader
+from kubectl_upgrade.facts.admission import webhook_rules as rules
+from kubectl_upgrade.facts.admission.webhook_rules import Webhook
+from kubectl_upgrade.facts.admission.webhook_servers import WebhookReader
+from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.cluster.network import NetworkDaemon
 from kubectl_upgrade.model.cluster.webhooks import BootNeed, BootWebhook, Route
 from kubectl_upgrade.model.unknown import Unknown

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods import must_move
+from kubectl_upgrade.facts.pods.read import must_move
 from kubectl_upgrade.facts.shapes import NodeImagesShape, PodImagesShape
 from kubectl_upgrade.model.cluster.nodes import TagDigests
 from kubectl_upgrade.model.host.packages import PodImage

@@ -3,8 +3,8 @@
 from collections.abc import Collection, Mapping
 from math import inf
 
-from kubectl_upgrade.facts.declared_times import deadline_of
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
+from kubectl_upgrade.facts.pods.declared_times import deadline_of
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
 from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, Job, StatefulSet

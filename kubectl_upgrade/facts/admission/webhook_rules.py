@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kubectl_upgrade.facts.pods import selector
+from kubectl_upgrade.facts.pods.read import selector
 from kubectl_upgrade.world import Json
 
 REGISTERED = "/apis/admissionregistration.k8s.io/v1"

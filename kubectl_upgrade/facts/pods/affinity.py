@@ -3,8 +3,8 @@
 from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.facts.forbidden import unless_forbidden
-from kubectl_upgrade.facts.placement import claims_of, placement_of
-from kubectl_upgrade.facts.pods import UNFINISHED, must_move
+from kubectl_upgrade.facts.pods.placement import claims_of, placement_of
+from kubectl_upgrade.facts.pods.read import UNFINISHED, must_move
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.cluster.nodes import MovingPod
 from kubectl_upgrade.model.cluster.placement import Partner, PodAffinityTerm

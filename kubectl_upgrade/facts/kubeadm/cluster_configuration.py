@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any, Literal
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
-from kubectl_upgrade.facts.kubeadm_config_edits import why_not_emulating
+from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import why_not_emulating
 from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.cluster.kubeadm_config import (
     EMULATED_VERSION,

@@ -1,0 +1,1 @@
+"""Reads and edits the configuration that kubeadm keeps in ConfigMaps."""
