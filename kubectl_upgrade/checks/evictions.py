@@ -9,7 +9,7 @@ from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.text.formatting import several, some_of
-from kubectl_upgrade.workloads import holds
+from kubectl_upgrade.workloads.evictions import holds
 
 _READS = ("nodes", "pods", "controllers")
 

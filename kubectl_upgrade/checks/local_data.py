@@ -6,8 +6,8 @@ from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.data_advice import advice_for, grouped, problem_of
-from kubectl_upgrade.workloads.local_data import LocalData, names_of
+from kubectl_upgrade.workloads.evictions.data_advice import advice_for, grouped, problem_of
+from kubectl_upgrade.workloads.evictions.local_data import LocalData, names_of
 
 _GRANT = "grant what `kubectl upgrade-cp rbac` prints, then plan again"
 

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb
 from kubectl_upgrade.model.cluster.workloads import STATEFUL_SET, StatefulSet
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.workloads import holds
+from kubectl_upgrade.workloads.evictions import holds
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world import Json

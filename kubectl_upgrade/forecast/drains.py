@@ -17,7 +17,7 @@ from kubectl_upgrade.model.cluster.nodes import Pdb
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.workloads.holds import blocking_operator
+from kubectl_upgrade.workloads.evictions.holds import blocking_operator
 from kubectl_upgrade.world import Clock, Cluster
 
 # No drain is skipped in the first part of the time limit. From then on drains are skipped evenly, so that the last one

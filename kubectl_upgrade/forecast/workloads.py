@@ -15,7 +15,7 @@ from kubectl_upgrade.forecast.result import Effect
 from kubectl_upgrade.forecast.scheduler import Placement, Scheduler
 from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.cluster.workloads import JOB
-from kubectl_upgrade.workloads import holds
+from kubectl_upgrade.workloads.evictions import holds
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.world import Json
 

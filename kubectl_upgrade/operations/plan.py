@@ -60,8 +60,8 @@ from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserve
 from kubectl_upgrade.rules import needed_images, rules_between
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.text.formatting import several
+from kubectl_upgrade.workloads.evictions.single_replicas import read_single_replicas
 from kubectl_upgrade.workloads.running_images import read_running_images
-from kubectl_upgrade.workloads.single_replicas import read_single_replicas
 from kubectl_upgrade.world import World
 
 _HOW_TO_UPGRADE = "to upgrade it as well, pass --to latest-patch or --to vX.Y"

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import visible
-from kubectl_upgrade.workloads.local_data import Loss, names_of
+from kubectl_upgrade.workloads.evictions.local_data import Loss, names_of
 
 _MOST_WORKLOADS = 1000
 

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.run.journal_event import JournalEvent
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, Site
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster
-from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas
 from kubectl_upgrade.world import Clock, Cluster, Nodes
 
 

@@ -15,8 +15,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.data_advice import advice_for
-from kubectl_upgrade.workloads.local_data import LocalData, Loss
+from kubectl_upgrade.workloads.evictions.data_advice import advice_for
+from kubectl_upgrade.workloads.evictions.local_data import LocalData, Loss
 from kubectl_upgrade.world import Json
 
 

@@ -45,9 +45,9 @@ from kubectl_upgrade.workloads.health import (
     Workload,
 )
 from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, dra_driver, node_health
-from kubectl_upgrade.workloads.node_record import NodeState, has_finished, replaces
 from kubectl_upgrade.workloads.pod_selectors import PodSelectors
 from kubectl_upgrade.workloads.readiness import Readiness
+from kubectl_upgrade.workloads.regressions.node_record import NodeState, has_finished, replaces
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
     combine_owners,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.cluster.placement import PersistentVolume
-from kubectl_upgrade.workloads.local_data import LocalData
+from kubectl_upgrade.workloads.evictions.local_data import LocalData
 from tests.support.sample_facts import sample_facts
 
 TABLE = Path(__file__).parents[1] / "data/volumes.tsv"

@@ -13,8 +13,8 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import PODS, REPLICA_SETS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
-from kubectl_upgrade.workloads.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from tests.support import harm
 from tests.support.health_gate import place, pods_of

@@ -13,7 +13,7 @@ from kubectl_upgrade.report.workloads import workload_sections
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
 from kubectl_upgrade.simulation.controllers import sync_stateful_set
 from kubectl_upgrade.simulation.restarts import leave
-from kubectl_upgrade.workloads.comparison import compare
+from kubectl_upgrade.workloads.snapshots.comparison import compare
 from tests.support import golden, harm
 from tests.support.add_ons import daemon_set
 from tests.support.apps import App, evict_by_kubelet, fail, set_waiting, timestamp

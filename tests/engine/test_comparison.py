@@ -16,8 +16,8 @@ from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
 from kubectl_upgrade.simulation.objects import set_unschedulable
 from kubectl_upgrade.simulation.restarts import join, leave
-from kubectl_upgrade.workloads.comparison import compare
-from kubectl_upgrade.workloads.snapshot import Snapshot, State
+from kubectl_upgrade.workloads.snapshots.comparison import compare
+from kubectl_upgrade.workloads.snapshots.snapshot import Snapshot, State
 from tests.support import harm
 from tests.support.apps import App, fail, timestamp
 from tests.support.drains import options, small

@@ -12,8 +12,8 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.workloads.health import Baseline
-from kubectl_upgrade.workloads.left_down import left_down, not_recovered
 from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.snapshots.left_down import left_down, not_recovered
 from tests.support import harm
 from tests.support.apps import App, break_by_release, fail, set_waiting, timestamp
 from tests.support.campaigns import KILLED, scheduler

@@ -6,7 +6,7 @@ from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import POD_SETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import Workload
-from kubectl_upgrade.workloads.other_owners import OtherOwners
+from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners
 from tests.support import harm
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, stop

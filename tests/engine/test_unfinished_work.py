@@ -8,7 +8,7 @@ from kubectl_upgrade.facts.pods.controllers import read_controllers
 from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.workloads.holds import unfinished_work
+from kubectl_upgrade.workloads.evictions.holds import unfinished_work
 from tests.support.drains import add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, pods_of, stop
 from tests.support.operator import leftovers, when_stage_begins, when_step_begins

@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.gates.baseline_store import decode_baseline, encode_
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload
-from kubectl_upgrade.workloads.regressions import regressions
+from kubectl_upgrade.workloads.regressions.compare import regressions
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.world.api.list_page import reduce_to_shape
 

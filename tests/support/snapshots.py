@@ -4,9 +4,9 @@ import asyncio
 
 from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.workloads.comparison import compare
 from kubectl_upgrade.workloads.read_health import HealthReader
-from kubectl_upgrade.workloads.read_snapshot import read_snapshot
+from kubectl_upgrade.workloads.snapshots.comparison import compare
+from kubectl_upgrade.workloads.snapshots.read import read_snapshot
 from tests.support.apps import timestamp
 from tests.support.workloads import add_job
 

@@ -4,7 +4,7 @@ from functools import partial
 
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.steps.base import StepContext
-from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 
 

@@ -8,9 +8,9 @@ from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api
 from kubectl_upgrade.model.errors import OutageError
 from kubectl_upgrade.text.formatting import several, some_of, visible
-from kubectl_upgrade.workloads.left_down import not_recovered
 from kubectl_upgrade.workloads.read_health import HealthReader
-from kubectl_upgrade.workloads.read_snapshot import read_snapshot
+from kubectl_upgrade.workloads.snapshots.left_down import not_recovered
+from kubectl_upgrade.workloads.snapshots.read import read_snapshot
 from kubectl_upgrade.world import World
 
 _FIND_CAUSE = "find the pods that are not Ready with `kubectl get pods --all-namespaces`, and repair their workloads"

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.delays import pods_by_budget
 from kubectl_upgrade.steps.draining.drain import UncordonNode
 from kubectl_upgrade.text.formatting import several
-from kubectl_upgrade.workloads.holds import blocking_operator
+from kubectl_upgrade.workloads.evictions.holds import blocking_operator
 from kubectl_upgrade.world.polling import Polls
 
 # the number of a node's pods that each PodDisruptionBudget selects, as it was just before the drain

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.steps.traits import restarts_static_pods
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import STATIC_POD, Baseline
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
 
 
 def scope_of(run: Run, **changes: Any) -> Scope:

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.workloads.holds import unfinished_work
+from kubectl_upgrade.workloads.evictions.holds import unfinished_work
 from kubectl_upgrade.world import Json
 
 # of the time that a window has beyond the usual estimate. The rest is the time in which the node can start

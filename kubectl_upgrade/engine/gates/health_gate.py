@@ -29,11 +29,11 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.text.formatting import several
-from kubectl_upgrade.workloads.coincidences import after_one_disruption
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope
 from kubectl_upgrade.workloads.excuses.uncounted import NO_BASELINE, evicted_pods, scaled_down
 from kubectl_upgrade.workloads.health import DAEMON_SET, NODE, STATEFUL_SET, Baseline, Health, Workload
-from kubectl_upgrade.workloads.regressions import Regression, is_widespread, regressions, with_unrelated
+from kubectl_upgrade.workloads.regressions.coincidences import after_one_disruption
+from kubectl_upgrade.workloads.regressions.compare import Regression, is_widespread, regressions, with_unrelated
 
 # on a busy cluster some pod is always restarting, so the last comparison cannot be repeated until it is clean
 _LAST_ROUNDS = 5

@@ -19,7 +19,7 @@ from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.workloads.health import KUBELET_CONNECTION
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
 
 # how many kubelets an API server is asked for, besides that of its own node
 _OTHER_KUBELETS = 3

@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.gates.node_records import is_changing_workers
 from kubectl_upgrade.engine.gates.shared_reads import shared_reads
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.workloads.health import Health, Replica, Workload
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
 
 # In any case, the workloads are listed again after a second for this many of their pods, up to the longest pause.
 _PODS_PER_SECOND, _LONGEST_PAUSE = 15, 45

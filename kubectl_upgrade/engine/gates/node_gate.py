@@ -32,9 +32,9 @@ from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import unread_custom_owner, unreplaced_job
 from kubectl_upgrade.workloads.health import STATIC_POD, Baseline, Health, Owner, Workload
-from kubectl_upgrade.workloads.node_labels import lost_labels
-from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished
-from kubectl_upgrade.workloads.regressions import Regression, lost_replicas, regressions, why_not_ready
+from kubectl_upgrade.workloads.regressions.compare import Regression, lost_replicas, regressions, why_not_ready
+from kubectl_upgrade.workloads.regressions.node_labels import lost_labels
+from kubectl_upgrade.workloads.regressions.node_record import NodeRecord, NodeState, has_finished
 
 # how long a rebooted node stays cordoned while other pods are pending for it; its own pods may depend on those
 _EARLY_UNCORDON_SECONDS = 60

@@ -13,8 +13,8 @@ from kubectl_upgrade.model.errors import ConflictError, NotFoundError
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import Workload
-from kubectl_upgrade.workloads.node_record import NodeRecord
-from kubectl_upgrade.workloads.other_owners import CustomOwner
+from kubectl_upgrade.workloads.regressions.node_record import NodeRecord
+from kubectl_upgrade.workloads.regressions.other_owners import CustomOwner
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 from kubectl_upgrade.world import Json
 

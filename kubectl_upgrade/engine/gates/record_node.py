@@ -38,9 +38,9 @@ from kubectl_upgrade.workloads.health import (
     Health,
     Workload,
 )
-from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState
-from kubectl_upgrade.workloads.other_owners import CustomOwner
-from kubectl_upgrade.workloads.regressions import lost_replicas, with_unrelated
+from kubectl_upgrade.workloads.regressions.compare import lost_replicas, with_unrelated
+from kubectl_upgrade.workloads.regressions.node_record import NodeRecord, NodeState
+from kubectl_upgrade.workloads.regressions.other_owners import CustomOwner
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
 
 

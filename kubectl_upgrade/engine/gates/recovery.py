@@ -21,7 +21,7 @@ from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import AccessError, StepError
 from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.workloads.health import STATIC_POD, Workload
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
 
 # how long anything may take to recover, counted from the last progress. A pod that is starting may ask for more
 _RECOVERY_SECONDS = 300

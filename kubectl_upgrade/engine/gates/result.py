@@ -10,13 +10,13 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.comparison import Comparison, Problem
 from kubectl_upgrade.model.run.excuse import Excuse, Kind
-from kubectl_upgrade.workloads.comparison import compare
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse
 from kubectl_upgrade.workloads.excuses.uncounted import evicted_pods
 from kubectl_upgrade.workloads.health import KUBELET_CONNECTION, POD, Baseline
-from kubectl_upgrade.workloads.left_down import left_down
-from kubectl_upgrade.workloads.read_snapshot import read_snapshot
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES
+from kubectl_upgrade.workloads.snapshots.comparison import compare
+from kubectl_upgrade.workloads.snapshots.left_down import left_down
+from kubectl_upgrade.workloads.snapshots.read import read_snapshot
 from kubectl_upgrade.world.polling import Polls
 
 _PAUSE_SECONDS = 5

@@ -6,8 +6,8 @@ from math import inf
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.workloads.health import Health, Owner, Workload
-from kubectl_upgrade.workloads.other_owners import OtherOwners
 from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners
 from kubectl_upgrade.workloads.shared_list import SharedSelection
 
 # A gate accepts a list that is a second old for this many pods that it would have to list again, up to the limit.

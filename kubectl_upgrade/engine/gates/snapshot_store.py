@@ -10,7 +10,15 @@ from itertools import accumulate, pairwise
 import msgspec
 
 from kubectl_upgrade.text.formatting import visible
-from kubectl_upgrade.workloads.snapshot import FAILURES, PLACEMENTS, RESTARTS, Placement, Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshots.snapshot import (
+    FAILURES,
+    PLACEMENTS,
+    RESTARTS,
+    Placement,
+    Snapshot,
+    State,
+    Subject,
+)
 
 # limits decompression: anyone who can write the Lease could otherwise store data that expands a thousandfold
 _LONGEST_UNPACKED = 32 * 2**20

@@ -11,7 +11,7 @@ from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.targets import StageTarget
 from kubectl_upgrade.steps.traits import installs_kubelet
 from kubectl_upgrade.workloads.health import ADD_ONS, DAEMON_SET, POD, Health, Workload
-from kubectl_upgrade.workloads.node_record import NodeState, has_finished
+from kubectl_upgrade.workloads.regressions.node_record import NodeState, has_finished
 from kubectl_upgrade.workloads.replicas import replica
 
 # A container that ignores SIGTERM is restarted only after its grace period, which is 30 s by default.

@@ -24,7 +24,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.steps.base import Act, Condition, StepContext
 from kubectl_upgrade.steps.targets import Target, machine
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.last_replicas import LastReplicas
+from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import Fence, Journal, Machine, World
 from kubectl_upgrade.world.state.backup_directory import BackupDirectory

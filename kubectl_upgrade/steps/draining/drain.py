@@ -27,7 +27,7 @@ from kubectl_upgrade.steps.local_data import UnacceptedLossError, check_drain
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TEST_POD
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.holds import may_need_majority
+from kubectl_upgrade.workloads.evictions.holds import may_need_majority
 from kubectl_upgrade.world import Json
 
 

@@ -7,7 +7,7 @@ from kubectl_upgrade.facts.pods.read import controller, moving_pod, qualified_ki
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.last_replicas import Loss
+from kubectl_upgrade.workloads.evictions.last_replicas import Loss
 from kubectl_upgrade.workloads.replicas import identity, runs_to_completion
 from kubectl_upgrade.world import Json
 

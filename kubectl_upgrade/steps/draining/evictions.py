@@ -28,8 +28,8 @@ from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
 from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.steps.local_data import begin_drain
 from kubectl_upgrade.text.formatting import some_of
+from kubectl_upgrade.workloads.evictions.holds import Hold
 from kubectl_upgrade.workloads.health import Workload
-from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import identity
 from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import Json

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.text.formatting import some_of
-from kubectl_upgrade.workloads.holds import may_wait_for_other_pods
+from kubectl_upgrade.workloads.evictions.holds import may_wait_for_other_pods
 from kubectl_upgrade.workloads.replicas import reason_of
 from kubectl_upgrade.world import Json
 

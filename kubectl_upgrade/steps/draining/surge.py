@@ -17,10 +17,10 @@ from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.steps.api_objects import change_object
 from kubectl_upgrade.steps.base import EvictionRefusedError, StepContext
+from kubectl_upgrade.workloads.evictions.holds import Hold
+from kubectl_upgrade.workloads.evictions.single_replicas import collection, has_stalled, read_constraints
 from kubectl_upgrade.workloads.health import DEPLOYMENT
-from kubectl_upgrade.workloads.holds import Hold
 from kubectl_upgrade.workloads.replicas import reason_and_message, reason_of, replica
-from kubectl_upgrade.workloads.single_replicas import collection, has_stalled, read_constraints
 from kubectl_upgrade.world import Json
 
 # seconds between two reads of a Deployment whose pod waits; the drain itself sees at once when the pod is gone

@@ -18,7 +18,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.steps.base import StepContext
 from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.text.formatting import duration, some_of
-from kubectl_upgrade.workloads.holds import Hold, unfinished_work
+from kubectl_upgrade.workloads.evictions.holds import Hold, unfinished_work
 from kubectl_upgrade.world import Json
 
 _POLL_SECONDS = 3.0

@@ -7,5 +7,6 @@
 | `departures.py` | left, replaced |
 | `uncounted.py` | scaled down, evicted, not readable, not compared |
 
-An excuse only decides whether the run stops. Its result comes from `workloads/comparison.py`, which knows none.
+An excuse only decides whether the run stops. Its result comes from `workloads/snapshots/comparison.py`, which knows
+none.
 """

@@ -19,11 +19,11 @@ import pytest
 
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.simulation import loop
-from kubectl_upgrade.workloads import regressions
 from kubectl_upgrade.workloads.excuses import departures
 from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import Health
+from kubectl_upgrade.workloads.regressions import compare
 from tests.resilience.busy import harms, hidden_harms
 from tests.resilience.busy.cluster import Setup
 from tests.resilience.busy.one_run import harm_of, one_run
@@ -118,21 +118,21 @@ MUTANTS = (
     ),
     Mutant(
         "never-widespread",
-        regressions.is_widespread,
+        compare.is_widespread,
         "return in_namespaces or",
         "return False and",
         hidden_harms.api_breaks_many_apps_late,
     ),
     Mutant(
         "missing-daemon-pod-is-fine",
-        regressions._should_be_there,
+        compare._should_be_there,
         "return workload in",
         "return False and workload in",
         hidden_harms.kubelet_rejects_daemon_pod,
     ),
     Mutant(
         "moved-pods-are-unrelated",
-        regressions.lost_replicas,
+        compare.lost_replicas,
         "served.is_replacement(pod)",
         "False",
         hidden_harms.moved_pod_fails_on_untouched_worker,

@@ -9,8 +9,8 @@ from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.workloads.health import POD, Workload
 from kubectl_upgrade.workloads.replicas import created_at, epoch_seconds
-from kubectl_upgrade.workloads.snapshot import REPEATED, STABLE_SECONDS, Outcome, State, Subject
-from kubectl_upgrade.workloads.snapshot_pods import KUBEADM_JOB, Pod, checksum
+from kubectl_upgrade.workloads.snapshots.pods import KUBEADM_JOB, Pod, checksum
+from kubectl_upgrade.workloads.snapshots.snapshot import REPEATED, STABLE_SECONDS, Outcome, State, Subject
 from kubectl_upgrade.world import Json
 
 CRON_JOB = "CronJob"

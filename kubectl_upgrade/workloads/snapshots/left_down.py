@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.run.comparison import Problem
 from kubectl_upgrade.workloads.health import DAEMON_SET, DEPLOYMENT, POD, STATEFUL_SET, Baseline
-from kubectl_upgrade.workloads.snapshot import PODS, Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshots.snapshot import PODS, Snapshot, State, Subject
 
 # for other kinds, only an operator knows whether a workload without pods wants any
 _WITH_KNOWN_REPLICAS = {DEPLOYMENT, STATEFUL_SET, DAEMON_SET, POD}

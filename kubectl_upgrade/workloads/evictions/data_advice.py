@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kubectl_upgrade.model.cluster.local_volumes import SAFE_VOLUMES, LocalVolume
 from kubectl_upgrade.model.cluster.placement import PersistentVolume
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
-from kubectl_upgrade.workloads.local_data import HOSTNAME_LABEL, LocalData, Loss
+from kubectl_upgrade.workloads.evictions.local_data import HOSTNAME_LABEL, LocalData, Loss
 
 _MOST_PODS_IN_A_COMMAND = 3
 

@@ -15,13 +15,13 @@ from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
+from kubectl_upgrade.workloads.evictions.holds import Hold, majority, minimum_ready
+from kubectl_upgrade.workloads.evictions.immovable_pods import ImmovablePods
 from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Baseline, Health, Replica, Workload
-from kubectl_upgrade.workloads.holds import Hold, majority, minimum_ready
-from kubectl_upgrade.workloads.immovable_pods import ImmovablePods
 from kubectl_upgrade.workloads.read_health import HealthReader
-from kubectl_upgrade.workloads.regressions import why_not_ready
+from kubectl_upgrade.workloads.regressions.compare import why_not_ready
 from kubectl_upgrade.workloads.replicas import replica
 from kubectl_upgrade.workloads.shared_list import SharedSelection
 from kubectl_upgrade.world import Json

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS
 from kubectl_upgrade.workloads.health import NODE, Health, Workload
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
 
 _SEVERAL = 3
 

@@ -13,8 +13,8 @@ from kubectl_upgrade.facts.raw_objects import is_ready
 from kubectl_upgrade.model.names import HARMLESS_TAINTS
 from kubectl_upgrade.text.units import amount
 from kubectl_upgrade.workloads.health import NODE, Baseline, Health, Replica, Workload
-from kubectl_upgrade.workloads.other_owners import CustomOwner
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
+from kubectl_upgrade.workloads.regressions.other_owners import CustomOwner
 from kubectl_upgrade.workloads.replicas import OWNER_RESOURCES, created_at, identity, reason_and_message
 from kubectl_upgrade.world import Json
 

@@ -18,7 +18,7 @@ from kubectl_upgrade.workloads.replicas import (
     runs_to_completion,
     transition_time,
 )
-from kubectl_upgrade.workloads.snapshot import Exits
+from kubectl_upgrade.workloads.snapshots.snapshot import Exits
 from kubectl_upgrade.world import Json
 
 # kubeadm runs this Job before it upgrades a control plane, and deletes it

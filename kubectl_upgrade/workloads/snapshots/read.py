@@ -31,16 +31,18 @@ from kubectl_upgrade.workloads.health import (
     Workload,
 )
 from kubectl_upgrade.workloads.infrastructure import api_service, csi_drivers, node_health
-from kubectl_upgrade.workloads.node_record import allocatable_of, blocking_taints
-from kubectl_upgrade.workloads.other_owners import OtherOwners, stated_replicas
 from kubectl_upgrade.workloads.read_health import API_SERVICES, CSI_NODES, HealthReader
+from kubectl_upgrade.workloads.regressions.node_record import allocatable_of, blocking_taints
+from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners, stated_replicas
 from kubectl_upgrade.workloads.replicas import (
     OWNER_RESOURCES,
     created_at,
     owner_of,
     transition_time,
 )
-from kubectl_upgrade.workloads.snapshot import (
+from kubectl_upgrade.workloads.snapshots.jobs import CRON_JOB, Job, cron_job_states, failures, not_started, read_job
+from kubectl_upgrade.workloads.snapshots.pods import Pod, checksum, count_starting, read_pod
+from kubectl_upgrade.workloads.snapshots.snapshot import (
     PODS,
     REPEATED,
     STABLE_SECONDS,
@@ -50,8 +52,6 @@ from kubectl_upgrade.workloads.snapshot import (
     State,
     Subject,
 )
-from kubectl_upgrade.workloads.snapshot_jobs import CRON_JOB, Job, cron_job_states, failures, not_started, read_job
-from kubectl_upgrade.workloads.snapshot_pods import Pod, checksum, count_starting, read_pod
 from kubectl_upgrade.world import Json
 
 # how long a new Node and its DaemonSet pods may take to become Ready

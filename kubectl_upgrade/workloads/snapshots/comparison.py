@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.model.run.comparison import Comparison, Problem
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
-from kubectl_upgrade.workloads.snapshot import FAILURES, REPEATED, RESTARTS, Outcome, Snapshot, State, Subject
+from kubectl_upgrade.workloads.snapshots.snapshot import FAILURES, REPEATED, RESTARTS, Outcome, Snapshot, State, Subject
 
 # evictions that follow each other more closely belong to one incident
 _INCIDENT_SECONDS = 30

@@ -4,8 +4,8 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods.read import UNFINISHED
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.workloads.health import DAEMON_SET, Workload
-from kubectl_upgrade.workloads.node_record import NodeRecord, NodeState, has_finished, selected_labels
-from kubectl_upgrade.workloads.regressions import Regression
+from kubectl_upgrade.workloads.regressions.compare import Regression
+from kubectl_upgrade.workloads.regressions.node_record import NodeRecord, NodeState, has_finished, selected_labels
 from kubectl_upgrade.workloads.replicas import identity, owner_of
 from kubectl_upgrade.world import Cluster, Json
 

@@ -1,0 +1,1 @@
+"""Decides which pods a drain may evict now, and what their eviction loses."""

@@ -1,0 +1,1 @@
+"""Finds what is worse than before the run, in the whole cluster and on one node."""

@@ -1,0 +1,1 @@
+"""Takes snapshots of a cluster before and after a run, and compares them for the run's result."""
