@@ -8,7 +8,7 @@ A *takeover* continues a run without its journal. A *campaign* is a run that a s
 from contextlib import suppress
 from dataclasses import replace
 
-from kubectl_upgrade.checks.undrained import pod_readmission
+from kubectl_upgrade.checks.drains.undrained import pod_readmission
 from kubectl_upgrade.engine.availability import measure_availability
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, result_of
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop

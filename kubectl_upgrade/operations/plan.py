@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks import CheckResult, run_checks
-from kubectl_upgrade.checks.air_gap import downloads_directory
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.external_etcd import snapshot_images
-from kubectl_upgrade.checks.single_replicas import drained_single_replicas
+from kubectl_upgrade.checks.drains.single_replicas import drained_single_replicas
+from kubectl_upgrade.checks.etcd.external_etcd import snapshot_images
+from kubectl_upgrade.checks.packages.air_gap import downloads_directory
 from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.facts.api_writers import read_api_writers
 from kubectl_upgrade.facts.forbidden import FORBIDDEN

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks import CheckResult, run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.undrained import pod_readmission, rejecting_nodes
+from kubectl_upgrade.checks.drains.undrained import pod_readmission, rejecting_nodes
 from kubectl_upgrade.facts.gather import ask_for_drains
 from kubectl_upgrade.facts.kept_pods import ask_for_applications, ask_for_kept_pods
 from kubectl_upgrade.model.errors import UpgradeError

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.checks.local_data import local_data_of
-from kubectl_upgrade.checks.outages import Outages, expected_outages
+from kubectl_upgrade.checks.drains.outages import Outages, expected_outages
+from kubectl_upgrade.checks.workload_data.local_data import local_data_of
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import Applications, ExpectedLosses, Plan, Stage

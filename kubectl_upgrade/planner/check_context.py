@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.stored_data import storage_settings
+from kubectl_upgrade.checks.etcd.stored_data import storage_settings
 from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.facts import Facts

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from kubectl_upgrade.checks.base import CheckContext, Level
-from kubectl_upgrade.checks.machines import managed_control_plane
-from kubectl_upgrade.checks.packages import os_supported
-from kubectl_upgrade.checks.versions import too_old
+from kubectl_upgrade.checks.machines.managed_nodes import managed_control_plane
+from kubectl_upgrade.checks.packages.installed_packages import os_supported
+from kubectl_upgrade.checks.versions.supported import too_old
 from kubectl_upgrade.decisions.failed_logins import control_plane_login_error
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.facts import Facts

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubectl_upgrade.checks.restarts import connection_hold
+from kubectl_upgrade.checks.control_plane.restarts import connection_hold
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.steps.restart import OneRestart
 

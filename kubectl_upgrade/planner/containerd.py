@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubectl_upgrade.checks.containerd import containerd_nodes
+from kubectl_upgrade.checks.runtimes.containerd import containerd_nodes
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.containerd import Containerd, ContainerdRelease, containerd_version

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from kubectl_upgrade.checks.places import in_config_maps, is_rewritten_on_node, on_nodes
+from kubectl_upgrade.checks.versions.flag_sources import in_config_maps, is_rewritten_on_node, on_nodes
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.versions import Version

@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.checks import CheckResult, blockers
-from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
-from kubectl_upgrade.checks.stored_data import storage_settings
+from kubectl_upgrade.checks.configuration.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.checks.etcd.stored_data import storage_settings
 from kubectl_upgrade.decisions.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.decisions.kept_settings import settings_to_keep
 from kubectl_upgrade.model.errors import PreflightError

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from kubectl_upgrade.checks import CHECKS, CheckResult
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.kubelets import shrinking_nodes
-from kubectl_upgrade.checks.undrained import undrained_hops
+from kubectl_upgrade.checks.drains.undrained import undrained_hops
+from kubectl_upgrade.checks.nodes.kubelets import shrinking_nodes
 from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.names import DRAIN

@@ -7,7 +7,7 @@ import pytest
 
 from kubectl_upgrade.checks import run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.checks.configuration.config_maps import how_to_disable
 from kubectl_upgrade.decisions.kubelet_endpoint import may_use_endpoint
 from kubectl_upgrade.facts.kubeadm import kubelet_config
 from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config

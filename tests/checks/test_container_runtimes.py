@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.checks.container_runtimes import runtime_findings
+from kubectl_upgrade.checks.runtimes.container_runtimes import runtime_findings
 from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.rules import read_rules

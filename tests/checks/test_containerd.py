@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.checks.base import Level
-from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
+from kubectl_upgrade.checks.nodes.cgroup_advice import cgroup_advice
 from kubectl_upgrade.model.host.containerd import Containerd, ContainerdRelease, RemovedSetting
 from kubectl_upgrade.model.host.system import CgroupV1
 from kubectl_upgrade.planner.containerd import with_containerd_release

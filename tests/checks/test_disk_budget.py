@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.checks.disk_budget import disk_room
+from kubectl_upgrade.checks.nodes.disk_budget import disk_room
 from kubectl_upgrade.model.host.download_index import DownloadIndex, VerifiedDownloads
 from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.versions import Version

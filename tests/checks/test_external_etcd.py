@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.checks.external_etcd import snapshot_images
+from kubectl_upgrade.checks.etcd.external_etcd import snapshot_images
 from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint, EtcdService
 from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.hosts import ClockOffset, agreed_offset, skew
+from kubectl_upgrade.checks.nodes.hosts import ClockOffset, agreed_offset, skew
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.kubelet_config import KubeletConfig, Setting

@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.checks import blockers, run_checks
 from kubectl_upgrade.checks.base import CheckContext
-from kubectl_upgrade.checks.versions import version_skew
+from kubectl_upgrade.checks.versions.supported import version_skew
 from kubectl_upgrade.model.versions import Version
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, messages_of

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from kubectl_upgrade.checks.manifest_edits import kept_manifest_edits
-from kubectl_upgrade.checks.stored_data import storage_settings
+from kubectl_upgrade.checks.configuration.manifest_edits import kept_manifest_edits
+from kubectl_upgrade.checks.etcd.stored_data import storage_settings
 from kubectl_upgrade.facts.kubeadm.cluster_configuration import kubeadm_config
 from kubectl_upgrade.model.host.configuration import Rendered
 from kubectl_upgrade.model.versions import Version

@@ -150,7 +150,7 @@ def test_a_blocker_that_plan_found_despite_its_waiver_still_blocks():
 
 @pytest.mark.parametrize("words", PROMISES)
 def test_a_check_still_makes_each_promise_in_these_words(words):
-    source = "".join(file.read_text() for file in Path(checks.__file__).parent.glob("*.py"))
+    source = "".join(file.read_text() for file in Path(checks.__file__).parent.rglob("*.py"))
     assert words in source.replace("{_STEP}", "refresh-repository-key")
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade import rules
-from kubectl_upgrade.checks.coredns import shipped_with
+from kubectl_upgrade.checks.add_ons.coredns import shipped_with
 from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, known_minors, read_rules, rules_between, rules_for
@@ -58,7 +58,9 @@ def test_every_minor_names_the_images_of_its_kubeadm(file: Path) -> None:
     for images in found.images:
         assert images.last.pre or "-rc." not in images.source, "a release can have other tags than its candidate"
     assert {end.line for end in ends} == {f"v{file.stem}"}
-    assert shipped_with(int(file.stem[2:])), "its CoreDNS is newer than the library that checks/coredns.py is read from"
+    assert shipped_with(int(file.stem[2:])), (
+        "its CoreDNS is newer than the library that checks/add_ons/coredns.py is read from"
+    )
 
 
 def test_each_minor_reaches_its_end_of_life_after_the_previous_one():

@@ -6,7 +6,7 @@ from functools import partial
 from operator import attrgetter
 
 from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
-from kubectl_upgrade.checks.other_upgrades import mark_of_others
+from kubectl_upgrade.checks.earlier_runs.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
 from kubectl_upgrade.engine.gates.leaving import wait_while_leaving, watch_nodes
 from kubectl_upgrade.engine.gates.node_records import NodeRecords

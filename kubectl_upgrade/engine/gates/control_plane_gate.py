@@ -1,6 +1,6 @@
 """The condition for stopping a control plane node: etcd and the other API servers keep working without it."""
 
-from kubectl_upgrade.checks.other_upgrades import mark_of_others
+from kubectl_upgrade.checks.earlier_runs.other_upgrades import mark_of_others
 from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem, external_etcd_problem, survives_one_stop
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS, until
 from kubectl_upgrade.facts.nodes import read_node

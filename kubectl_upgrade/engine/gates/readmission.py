@@ -1,6 +1,6 @@
 """Before a kubelet restarts under running pods, makes sure that it would admit them again."""
 
-from kubectl_upgrade.checks.undrained import pod_readmission, rejections
+from kubectl_upgrade.checks.drains.undrained import pod_readmission, rejections
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswered, until

@@ -3,7 +3,7 @@
 The check changed-files cannot see an edit that is made during the run, or on a worker that it does not probe.
 """
 
-from kubectl_upgrade.checks.packages import changed_files
+from kubectl_upgrade.checks.packages.installed_packages import changed_files
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.facts.hosts.packages import changed_files_question
 from kubectl_upgrade.facts.probe_hosts import probe_hosts

@@ -5,9 +5,9 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
+from kubectl_upgrade.checks.add_ons.drained_webhooks import drained_webhooks
 from kubectl_upgrade.checks.base import Check
-from kubectl_upgrade.checks.drained_webhooks import drained_webhooks
-from kubectl_upgrade.checks.drains import disruption_budgets
+from kubectl_upgrade.checks.drains.blocked_drains import disruption_budgets
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
 from kubectl_upgrade.engine.remote.actions import Attend, StillRuns, WorkEndedError
 from kubectl_upgrade.engine.run_state.retry import retry_ssh

@@ -1,4 +1,4 @@
-# The binaries with which an external etcd is saved and copied. checks/external_etcd.py predicts this choice.
+# The binaries with which an external etcd is saved and copied. checks/etcd/external_etcd.py predicts this choice.
 
 include etcd-external etcd-snapshot container-runtime image-files etcd-member
 

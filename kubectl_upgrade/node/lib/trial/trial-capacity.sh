@@ -62,7 +62,7 @@ _reserve_memory() {
 
 # require_disk_and_memory DISK_MIB MEMORY_MIB [RESERVED_MIB]
 require_disk_and_memory() {
-    # checks/disk_budget.py predicts this size
+    # checks/nodes/disk_budget.py predicts this size
     local wanted=$(($1 + 256))
     has_free_space "$UPGRADE_CP_KEEP" $((wanted << 20)) "for a copy of etcd's data" || not_tried "$why"
     _require_memory "$2" "${3-}"

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 from kubectl_upgrade.advice.continuing import plan_command
 from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.causes import first_cause
+from kubectl_upgrade.checks.access.node_access import is_down, last_resort
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, systems
-from kubectl_upgrade.checks.node_access import is_down, last_resort
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubelet

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from itertools import islice, product
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
-from kubectl_upgrade.checks.feature_gates import has_refused_gate
-from kubectl_upgrade.checks.kubelets import next_setting
-from kubectl_upgrade.checks.places import LOWEST_VERSION, Place, on_nodes, places_of
+from kubectl_upgrade.checks.nodes.kubelets import next_setting
+from kubectl_upgrade.checks.versions.feature_gates import has_refused_gate
+from kubectl_upgrade.checks.versions.flag_sources import LOWEST_VERSION, Place, on_nodes, places_of
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.configuration import ComponentFlags

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterator
 
+from kubectl_upgrade.checks.access.prerequisites import FOR_TRIAL, install_hint
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
-from kubectl_upgrade.checks.prerequisites import FOR_TRIAL, install_hint
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
-from kubectl_upgrade.checks.manifest_edits import manifest_edits
+from kubectl_upgrade.checks.configuration.manifest_edits import manifest_edits
 from kubectl_upgrade.decisions.kept_settings import manifest_setting
 from kubectl_upgrade.model.cluster.kubeadm_config import SECTIONS, KubeadmConfig
 from kubectl_upgrade.model.cluster.nodes import NodeObject

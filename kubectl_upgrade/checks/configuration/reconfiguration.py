@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
-from kubectl_upgrade.checks.configuration import HAS_ADD_ON_PHASES
+from kubectl_upgrade.checks.configuration.config_maps import HAS_ADD_ON_PHASES
 from kubectl_upgrade.decisions.reconfiguration import (
     new_add_ons,
     new_manifests,

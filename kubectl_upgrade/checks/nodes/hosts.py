@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
-from kubectl_upgrade.checks.cgroup_advice import cgroup_advice
-from kubectl_upgrade.checks.kubelets import next_setting
+from kubectl_upgrade.checks.nodes.cgroup_advice import cgroup_advice
+from kubectl_upgrade.checks.nodes.kubelets import next_setting
 from kubectl_upgrade.decisions.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.kubelet_config import CONFIG_MAP, KubeletConfig

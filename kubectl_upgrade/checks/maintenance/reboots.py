@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
-from kubectl_upgrade.checks.kubelets import next_setting
+from kubectl_upgrade.checks.nodes.kubelets import next_setting
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.system import Reboot

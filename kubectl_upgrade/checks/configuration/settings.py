@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
-from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.checks.configuration.config_maps import how_to_disable
 from kubectl_upgrade.decisions.kept_settings import (
     ABSENT,
     can_be_kept,

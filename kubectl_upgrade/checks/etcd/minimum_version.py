@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
+from kubectl_upgrade.checks.access.node_access import lacks_control_plane
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.checks.node_access import lacks_control_plane
 from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
+from kubectl_upgrade.checks.access.node_access import lacks_control_plane
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes
-from kubectl_upgrade.checks.node_access import lacks_control_plane
 from kubectl_upgrade.decisions.kubelet_endpoint import endpoint_helps, endpoint_obstacle, one_restart_obstacle
 from kubectl_upgrade.model.cluster.apiserver import ConnectionHold
 from kubectl_upgrade.model.cluster.kubeadm_config import AddOns

@@ -6,7 +6,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.checks.configuration.config_maps import how_to_disable
 from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown

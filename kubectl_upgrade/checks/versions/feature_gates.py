@@ -5,7 +5,13 @@ from dataclasses import replace
 from itertools import chain, islice
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.checks.places import KUBELET_CONFIG, LOWEST_VERSION, Place, is_rewritten_on_node, places_of
+from kubectl_upgrade.checks.versions.flag_sources import (
+    KUBELET_CONFIG,
+    LOWEST_VERSION,
+    Place,
+    is_rewritten_on_node,
+    places_of,
+)
 from kubectl_upgrade.decisions.kept_settings import changed_kubelets
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import ComponentFlags

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubectl_upgrade.checks.removed import refused_flags
+from kubectl_upgrade.checks.versions.removed_features import refused_flags
 from kubectl_upgrade.decisions.kept_settings import KEPT, is_other_repository, manifest_setting
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION
 from kubectl_upgrade.model.facts import Facts, HostFacts

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
-from kubectl_upgrade.checks.configuration import how_to_disable
+from kubectl_upgrade.checks.configuration.config_maps import how_to_disable
 from kubectl_upgrade.decisions.unmanaged_components import unmanaged_components
 from kubectl_upgrade.model.facts import Facts
 

@@ -1,0 +1,1 @@
+"""Checks of add-ons and admission webhooks."""

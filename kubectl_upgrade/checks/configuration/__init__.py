@@ -1,0 +1,1 @@
+"""Checks of kubeadm's configuration, and of manual edits that an upgrade would overwrite."""

@@ -1,0 +1,1 @@
+"""Checks that control plane nodes respond, and can be tested and restarted."""

@@ -1,0 +1,1 @@
+"""Checks of what drains and kubelet restarts do to workloads."""

@@ -1,0 +1,1 @@
+"""Checks of etcd, and of the data in it."""

@@ -1,0 +1,1 @@
+"""Checks of the nodes that Cluster API or machine-controller replaces."""

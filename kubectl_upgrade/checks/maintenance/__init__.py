@@ -1,0 +1,1 @@
+"""Checks of operating system updates and reboots."""

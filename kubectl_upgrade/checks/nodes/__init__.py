@@ -1,0 +1,1 @@
+"""Checks of nodes, their machines and their kubelets."""

@@ -1,0 +1,1 @@
+"""Checks that workloads keep their data when their pods are evicted."""
