@@ -14,7 +14,7 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.software.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.world import Machine
 

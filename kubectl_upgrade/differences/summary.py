@@ -11,9 +11,9 @@ from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import targets_of_hop
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
-from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmUpgrade
-from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings, KubeadmUpgrade
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode
+from kubectl_upgrade.steps.software.binaries import TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.targets import Target
 from kubectl_upgrade.text.formatting import natural_sort_key
 

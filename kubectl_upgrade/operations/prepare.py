@@ -37,12 +37,12 @@ from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.targets import node_targets, targets_of
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
-from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.world import World
 
 

@@ -28,7 +28,7 @@ from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
-from kubectl_upgrade.steps.etcd import on_demand_backup
+from kubectl_upgrade.steps.components.etcd import on_demand_backup
 from kubectl_upgrade.world import Cluster, Machine, World
 from kubectl_upgrade.world.pending import track_wait
 from kubectl_upgrade.world.state.backup_directory import BackupDirectory

@@ -35,7 +35,7 @@ from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planfile.targets import node_targets
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.world import Cluster, KnownRun, Machine, World
 
 _ALL_NODES_SECONDS = 60

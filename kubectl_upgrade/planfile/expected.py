@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.rules import etcd_after
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.rollback import RestoreObjects
+from kubectl_upgrade.steps.components.rollback import RestoreObjects
 from kubectl_upgrade.steps.targets import Target
 
 

@@ -5,7 +5,7 @@ stopped, each write needs the disks of all others in a cluster of three, so no c
 """
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
-from kubectl_upgrade.steps.control_plane import KubeadmPreflight
+from kubectl_upgrade.steps.components.control_plane import KubeadmPreflight
 from kubectl_upgrade.steps.waits import WaitAddOns
 
 

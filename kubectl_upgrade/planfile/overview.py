@@ -12,13 +12,13 @@ from kubectl_upgrade.planfile.pool_overview import drain_timeouts, pool_rows, wi
 from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop, upgraded_undrained
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.containerd import InstallContainerd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.maintenance import InstallUpdates
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.renewal import ReconfigureNode, Renewal
+from kubectl_upgrade.steps.maintenance.containerd import InstallContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, Renewal
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 from kubectl_upgrade.steps.traits import restarts_machine, restarts_static_pods
 from kubectl_upgrade.text.formatting import several, some_of
 

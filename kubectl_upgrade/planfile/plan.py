@@ -44,17 +44,17 @@ from kubectl_upgrade.older_formats.plan_v1 import Conversion
 from kubectl_upgrade.planfile.ids import StageId
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.clean_up import CleanUp
-from kubectl_upgrade.steps.containerd import InstallContainerd
+from kubectl_upgrade.steps.components.emulation import EmulateVersion, EndEmulation
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation
 from kubectl_upgrade.steps.hooks import AfterDrain, AfterHop, BeforeDrain, BeforeUncordon, Hook
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.maintenance.containerd import InstallContainerd
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, RenewCertificates
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.software.clean_up import CleanUp
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.traits import Trait, changes_kubelet, needs_drain, restarts_machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
-from kubectl_upgrade.steps.uploads import UploadFiles
 
 API_VERSION = "upgrade-cp/v2"
 KIND = "UpgradePlan"

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 
 from kubectl_upgrade.model.plan.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 
 # for a backup, a trial, or a change through the API
 _SHORT_SECONDS = 60

@@ -12,15 +12,15 @@ from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stag
 from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
 from kubectl_upgrade.planfile.trailer import trailer_lines
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.control_plane import KubeadmPreflight
+from kubectl_upgrade.steps.components.control_plane import KubeadmPreflight
+from kubectl_upgrade.steps.components.emulation import EmulateVersion
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.kubeadm import KUBELETS_GRACE, KubeadmApply, KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import CleanKubeletFlags, KubeletViaEndpoint
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import EmulateVersion
-from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, KubeadmApply, KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, KubeletViaEndpoint
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.renewal import Renewal
+from kubectl_upgrade.steps.software.binaries import InstallKubelet
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import upgrades_in_one_restart
 from kubectl_upgrade.steps.waits import WaitControlPlane

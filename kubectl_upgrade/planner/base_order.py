@@ -19,12 +19,24 @@ from kubectl_upgrade.planner.label_pools import limits_of
 from kubectl_upgrade.planner.options import LabelPool, PoolOptions, drain_cap_seconds
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages, TryKubelet
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubelet import (
+    CleanKubeletFlags,
+    PrepareKubelet,
+    ReplaceKubelet,
+    RestartKubelet,
+    flags_left,
+)
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.kubeadm import KeepSettings
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, RestartKubelet, flags_left
 from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
+from kubectl_upgrade.steps.software.binaries import (
+    FetchPackages,
+    InstallKubeadm,
+    InstallKubelet,
+    PullImages,
+    TryKubelet,
+)
 from kubectl_upgrade.steps.waits import (
     KUBE_PROXY_NODES_AWAITED,
     WaitAddOns,

@@ -26,13 +26,13 @@ from kubectl_upgrade.planner.make_plan import starting_version
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
 from kubectl_upgrade.planner.undrained import undrained_nodes
 from kubectl_upgrade.planner.workers import left_out_of
-from kubectl_upgrade.steps.clean_up import CleanUp
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import KubeadmApply
-from kubectl_upgrade.steps.maintenance import InstallUpdates
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.software.clean_up import CleanUp
 from kubectl_upgrade.steps.targets import Managed
 
 

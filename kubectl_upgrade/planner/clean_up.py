@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, planned_steps
-from kubectl_upgrade.steps.binaries import PullImages
-from kubectl_upgrade.steps.clean_up import CleanUp
+from kubectl_upgrade.steps.software.binaries import PullImages
+from kubectl_upgrade.steps.software.clean_up import CleanUp
 
 
 def with_clean_up(hops: tuple[Hop, ...]) -> tuple[Hop, ...]:

@@ -29,20 +29,20 @@ from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
 from kubectl_upgrade.planner.rollback import RollbackOrder
 from kubectl_upgrade.planner.try_pod import tests_control_planes
 from kubectl_upgrade.rules import images_with, rules_between
-from kubectl_upgrade.steps.binaries import PullImages
-from kubectl_upgrade.steps.containerd import FetchContainerd
-from kubectl_upgrade.steps.control_plane import (
+from kubectl_upgrade.steps.components.control_plane import (
     PrepareControlPlane,
     ReplaceControlPlane,
     ReplaceStaticPods,
     RestoreControlPlane,
 )
-from kubectl_upgrade.steps.emulation import EmulateVersion, UpgradeAddOns
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.maintenance import InstallUpdates
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.components.emulation import EmulateVersion, UpgradeAddOns
+from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.maintenance.containerd import FetchContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode
+from kubectl_upgrade.steps.software.binaries import PullImages
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.text.formatting import some_of
 

@@ -8,8 +8,8 @@ from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.rules.gates import droppable_gates
-from kubectl_upgrade.steps.flags import ReplaceFlags
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,9 +14,14 @@ from kubectl_upgrade.planner.base_order import BaseOrder, on_all_nodes, with_nod
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.containerd import FetchContainerd, InstallContainerd, KeepOpenFileLimit, TryContainerd
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.maintenance import FetchUpdates, InstallUpdates, RebootNode, WaitMachine
+from kubectl_upgrade.steps.maintenance.containerd import (
+    FetchContainerd,
+    InstallContainerd,
+    KeepOpenFileLimit,
+    TryContainerd,
+)
+from kubectl_upgrade.steps.maintenance.operating_system import FetchUpdates, InstallUpdates, RebootNode, WaitMachine
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 

@@ -14,8 +14,8 @@ from kubectl_upgrade.model.versions import Version
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Waiver
-    from kubectl_upgrade.steps.maintenance import Take
-    from kubectl_upgrade.steps.reboot import When
+    from kubectl_upgrade.steps.maintenance.operating_system import Take
+    from kubectl_upgrade.steps.maintenance.reboot import When
 
 MAX_UNAVAILABLE = "10%"
 

@@ -10,16 +10,21 @@ from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned_ste
 from kubectl_upgrade.planner.base_order import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.dropped_gates import GivenGates
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubeadm, TryControlPlane
-from kubectl_upgrade.steps.control_plane import KubeadmPreflight, ReplaceControlPlane, ReplaceEtcd, ReplaceStaticPods
+from kubectl_upgrade.steps.components.control_plane import (
+    KubeadmPreflight,
+    ReplaceControlPlane,
+    ReplaceEtcd,
+    ReplaceStaticPods,
+)
+from kubectl_upgrade.steps.components.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
+from kubectl_upgrade.steps.components.etcd import PullEtcd
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.components.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
-from kubectl_upgrade.steps.etcd import PullEtcd
-from kubectl_upgrade.steps.flags import ReplaceFlags
 from kubectl_upgrade.steps.forecast import ForecastDrains
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
-from kubectl_upgrade.steps.managed import UpgradeClusterTopology, UpgradeMachineDeployment
+from kubectl_upgrade.steps.machines.upgrade import UpgradeClusterTopology, UpgradeMachineDeployment
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm, TryControlPlane
 from kubectl_upgrade.steps.waits import WaitNode
 
 # How long an old API server may finish its requests. Open watches would keep it running until the kubelet kills it

@@ -12,9 +12,9 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planner.default_plan import maintenance_in
-from kubectl_upgrade.steps.binaries import TryControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 from kubectl_upgrade.text.redaction import redacted
 
 # a flag, and its value unless it is a switch

@@ -19,9 +19,9 @@ from kubectl_upgrade.planfile.plan import PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.base_order import BaseOrder, at_once, only_if, with_node_marks
 from kubectl_upgrade.planner.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import PullImages, TryControlPlane, TryKubelet
-from kubectl_upgrade.steps.emulation import UpgradeAddOns
-from kubectl_upgrade.steps.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, RenewCertificates
+from kubectl_upgrade.steps.software.binaries import PullImages, TryControlPlane, TryKubelet
 from kubectl_upgrade.steps.waits import WaitNode
 
 

@@ -7,9 +7,9 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.planfile.plan import Hop, planned_steps
 from kubectl_upgrade.planner.base_order import on_all_nodes
-from kubectl_upgrade.steps.binaries import FetchPackages
-from kubectl_upgrade.steps.maintenance import FetchUpdates
-from kubectl_upgrade.steps.repository_key import RefreshRepositoryKey
+from kubectl_upgrade.steps.maintenance.operating_system import FetchUpdates
+from kubectl_upgrade.steps.software.binaries import FetchPackages
+from kubectl_upgrade.steps.software.repository_key import RefreshRepositoryKey
 
 
 def line_of_refreshed_key(facts: Facts) -> str | None:

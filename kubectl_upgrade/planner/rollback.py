@@ -25,10 +25,10 @@ from kubectl_upgrade.planner.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.workers import left_out_of
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubeadm, TryControlPlane
-from kubectl_upgrade.steps.control_plane import RestoreControlPlane
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, PullEtcd
-from kubectl_upgrade.steps.rollback import RestoreKubeletSettings, RestoreManifests, RestoreObjects
+from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
+from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade, PullEtcd
+from kubectl_upgrade.steps.components.rollback import RestoreKubeletSettings, RestoreManifests, RestoreObjects
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm, TryControlPlane
 from kubectl_upgrade.steps.waits import WaitNode
 
 

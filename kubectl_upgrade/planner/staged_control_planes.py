@@ -4,7 +4,7 @@ from dataclasses import replace
 from itertools import pairwise
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
-from kubectl_upgrade.steps.control_plane import PrepareControlPlane, ReplaceControlPlane
+from kubectl_upgrade.steps.components.control_plane import PrepareControlPlane, ReplaceControlPlane
 from kubectl_upgrade.steps.draining.drain import DrainNode
 
 

@@ -8,11 +8,11 @@ from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.base_order import on_all_nodes
-from kubectl_upgrade.steps.binaries import FetchPackages
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.steps.renewal import RenewCertificates
+from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
+from kubectl_upgrade.steps.maintenance.renewal import RenewCertificates
 from kubectl_upgrade.steps.run_label import UnmarkNode
+from kubectl_upgrade.steps.software.binaries import FetchPackages
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.steps.waits import WaitNode
 

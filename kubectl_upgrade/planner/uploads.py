@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps
 from kubectl_upgrade.planner.base_order import on_all_nodes
-from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 
 
 def with_uploads(hops: tuple[Hop, ...], digest: str, nodes: int) -> tuple[Hop, ...]:

@@ -10,8 +10,8 @@ from kubectl_upgrade.planfile.plan import After, PoolTargets, Stage, planned_ste
 from kubectl_upgrade.planner.options import PoolOptions, Selection
 from kubectl_upgrade.planner.selectors import SELECTOR_FIX, NodeTest, selector_test
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
 
 
 def left_out_of(facts: Facts, selection: Selection, *, rollback: bool = False) -> frozenset[str]:

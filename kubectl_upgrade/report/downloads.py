@@ -15,10 +15,10 @@ from kubectl_upgrade.planfile.targets import node_targets, stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.rules import OFFICIAL_REGISTRY, etcd_repository, needed_images, unknown_images
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, PackageStep, PullImages
-from kubectl_upgrade.steps.containerd import FetchContainerd
-from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
-from kubectl_upgrade.steps.maintenance import InstallUpdates
+from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.maintenance.containerd import FetchContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
+from kubectl_upgrade.steps.software.binaries import FetchPackages, PackageStep, PullImages
 from kubectl_upgrade.steps.targets import NodeTarget, Worker
 
 

@@ -14,16 +14,22 @@ from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, stages_of
 from kubectl_upgrade.report.durations import GATE, DurationEstimate
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, InstallKubelet, PullImages, TryControlPlane
+from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import Hook
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.software.binaries import (
+    FetchPackages,
+    InstallKubeadm,
+    InstallKubelet,
+    PullImages,
+    TryControlPlane,
+)
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.targets import Target
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
-from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.world import Json
 

@@ -11,12 +11,12 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import StageTarget, awaiting_deletion, stages_of
 from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.containerd import InstallContainerd
+from kubectl_upgrade.steps.components.emulation import RewriteManifests
+from kubectl_upgrade.steps.components.rollback import RestoreObjects
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.emulation import RewriteManifests
-from kubectl_upgrade.steps.managed import Rollout
-from kubectl_upgrade.steps.renewal import ReconfigureNode
-from kubectl_upgrade.steps.rollback import RestoreObjects
+from kubectl_upgrade.steps.machines.upgrade import Rollout
+from kubectl_upgrade.steps.maintenance.containerd import InstallContainerd
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode
 from kubectl_upgrade.steps.targets import Target, WholeCluster, Worker
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of

@@ -33,7 +33,7 @@ from kubectl_upgrade.report.skipped_trials import SkippedTrial, skipped_trials
 from kubectl_upgrade.report.times import NodeTimes, times_of
 from kubectl_upgrade.report.workloads import all_excuses, health_verdict, workload_sections
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import Target, Worker
 from kubectl_upgrade.text.redaction import redacted

@@ -10,7 +10,7 @@ from kubectl_upgrade.planfile.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
 from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.targets import Target, WholeCluster
 from kubectl_upgrade.text.formatting import duration
 

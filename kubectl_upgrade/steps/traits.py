@@ -7,10 +7,10 @@ from collections.abc import Callable
 
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.renewal import ReconfigureNode
+from kubectl_upgrade.steps.components.rollback import FromBackup
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode
 from kubectl_upgrade.steps.restart import OneRestart
-from kubectl_upgrade.steps.rollback import FromBackup
 
 type Trait = Callable[[Step], bool]
 

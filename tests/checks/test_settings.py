@@ -20,7 +20,7 @@ from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from kubectl_upgrade.world import FactOutput
 from tests.support import golden
 from tests.support.checks import TARGET, findings_of, results_of, with_add_ons, with_host

@@ -31,7 +31,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.world import FactOutput, Machine, World
 from tests.support import golden
 from tests.support.sample_facts import waivers

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.steps.kubelet import ReplaceKubelet
+from kubectl_upgrade.steps.components.kubelet import ReplaceKubelet
 from tests.effects.__main__ import never_seen
 from tests.effects.judge import judge
 

@@ -18,7 +18,7 @@ from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from tests.resilience.world import state_of
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_step_begins

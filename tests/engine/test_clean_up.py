@@ -14,7 +14,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.restarts import cut_ssh, leave
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.clean_up import CleanUp
+from kubectl_upgrade.steps.software.clean_up import CleanUp
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins
 from tests.support.stages import comes_before, without_stages

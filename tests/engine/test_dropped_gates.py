@@ -12,8 +12,8 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.flags import ReplaceFlags
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from tests.support import golden
 from tests.support.operator import Operator, when_stage_begins
 from tests.support.rollback import rollback_plan

@@ -11,7 +11,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.rollback import BY_KUBEADM, FROM, OPTIONS, TO

@@ -15,7 +15,7 @@ from kubectl_upgrade.simulation.kept_settings import give_dns_resources
 from kubectl_upgrade.simulation.kubelet_config import shared_config
 from kubectl_upgrade.simulation.objects import DNS_RESOURCES, KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.rollback import BETWEEN, BY_KUBEADM, FROM, OPTIONS, TO, rollback_plan, upgraded

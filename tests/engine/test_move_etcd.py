@@ -22,8 +22,8 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.etcd import PullEtcd
 from kubectl_upgrade.world import Json
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins

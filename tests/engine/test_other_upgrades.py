@@ -17,7 +17,7 @@ from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.kubeadm import KubeadmApply
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply
 from tests.support import golden
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.operator import (

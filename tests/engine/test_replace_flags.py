@@ -12,7 +12,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
 from tests.support import golden
 from tests.support.operator import Operator
 from tests.support.rollback import rollback_plan

@@ -14,7 +14,7 @@ from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from tests.support import golden
 from tests.support.checks import findings_of, host_of, levels_of, with_etcd, with_host
 from tests.support.operator import Operator, when_stage_begins

@@ -11,7 +11,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.base import Action
-from kubectl_upgrade.steps.binaries import TryControlPlane, TryKubelet
+from kubectl_upgrade.steps.software.binaries import TryControlPlane, TryKubelet
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins
 

@@ -16,7 +16,7 @@ from kubectl_upgrade.report.times import times_of
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import from_plan, sample
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
+from kubectl_upgrade.steps.components.kubelet import CleanKubeletFlags
 from tests.support import golden
 from tests.support.operator import Operator, at_first, changed_nodes, when_stage_begins
 from tests.support.stages import stage_named, with_edited_stage

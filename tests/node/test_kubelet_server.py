@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade import node
 from kubectl_upgrade.model.cluster.endpoint import EndpointSeen
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND
+from kubectl_upgrade.steps.components.kubelet import RESTORE_SERVER_BY_HAND
 from tests.support.node.machine import CLOCK, Machine, Result
 from tests.support.node.restart_kubelet import healthz
 

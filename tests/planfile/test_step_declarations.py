@@ -13,10 +13,10 @@ from kubectl_upgrade.report.durations import DurationEstimate
 from kubectl_upgrade.report.times import kind_of
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import REGISTERED, Step, step
-from kubectl_upgrade.steps.binaries import InstallKubeadm
-from kubectl_upgrade.steps.maintenance import RebootNode
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.operating_system import RebootNode
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm
 from tests.support.sample_facts import sample_facts
 
 FILE = Path(__file__).parents[2] / "plans/three-control-planes.yaml"
@@ -109,7 +109,7 @@ def test_no_rule_selects_reboots_by_the_class_of_one_step():
     """RebootNode is named only where it is defined, added to a plan, or suggested as a fix."""
     package = FILE.parents[1] / "kubectl_upgrade"
     naming = {str(path.relative_to(package)) for path in package.rglob("*.py") if b"RebootNode" in path.read_bytes()}
-    assert naming == {"steps/maintenance.py", "planner/maintenance.py", "planfile/invariants/pairs.py"}
+    assert naming == {"steps/maintenance/operating_system.py", "planner/maintenance.py", "planfile/invariants/pairs.py"}
 
 
 def test_a_step_cannot_omit_what_it_changes():

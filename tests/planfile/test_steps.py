@@ -6,7 +6,7 @@ from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.problem import format_location
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.steps.kubeadm import KubeadmApply
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.run_label import MarkNode
 from tests.support import golden
 

@@ -18,10 +18,10 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.hops import way_to
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.steps.binaries import InstallKubelet
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.components.kubelet import CleanKubeletFlags
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags
+from kubectl_upgrade.steps.software.binaries import InstallKubelet
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts, waivers

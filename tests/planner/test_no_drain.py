@@ -16,9 +16,9 @@ from kubectl_upgrade.planner.options import LabelPool, PoolLimits, PoolOptions, 
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.rules import may_skip_drain
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.steps.components.kubelet import ReplaceKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
-from kubectl_upgrade.steps.kubelet import ReplaceKubelet
 from kubectl_upgrade.steps.try_pod import TryPod
 from tests.support import golden
 from tests.support.label_pools import labelled

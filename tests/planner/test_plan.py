@@ -17,9 +17,9 @@ from kubectl_upgrade.planfile.plan import Plan, Stage, planned_steps
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.steps.etcd import BackupEtcd
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
 from kubectl_upgrade.text.formatting import natural_sort_key
 from tests.support import golden
 from tests.support.checks import with_host

@@ -13,8 +13,8 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
-from kubectl_upgrade.steps.etcd import CANCEL
-from kubectl_upgrade.steps.kubeadm import GIVE_BACK
+from kubectl_upgrade.steps.components.etcd import CANCEL
+from kubectl_upgrade.steps.components.kubeadm import GIVE_BACK
 from kubectl_upgrade.steps.traits import actions_run
 from kubectl_upgrade.world import UnitStatus
 from tests.support import golden

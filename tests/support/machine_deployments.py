@@ -8,7 +8,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
-from kubectl_upgrade.steps.managed_object import path
+from kubectl_upgrade.steps.machines.managed_object import path
 
 UID = "00000000-0000-4000-9000-{:012d}"
 START = Version.parse("v1.34.4")

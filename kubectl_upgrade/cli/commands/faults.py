@@ -11,7 +11,7 @@ from kubectl_upgrade.simulation.actions import known_actions
 from kubectl_upgrade.simulation.faults import AT_EVICTIONS, HOOK_CALL, parse_fault
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.traits import actions_run
 from kubectl_upgrade.text.formatting import some_of
 

@@ -154,7 +154,7 @@ def _kinds_and_names(may_lose: list[str] | None) -> tuple[tuple[str, ...], tuple
     """A kind has a dot, which no namespace has. Raises UsageError for a value that is neither."""
     if not may_lose:
         return (), ()
-    from kubectl_upgrade.steps.binaries import KIND
+    from kubectl_upgrade.steps.software.binaries import KIND
 
     values = may_lose_names(may_lose)
     kinds = tuple(value for value in values if "." in value and "/" not in value)

@@ -24,13 +24,13 @@ from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION, etcd_pin
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
-from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, Step
-from kubectl_upgrade.steps.emulation import EndEmulation, finish_emulation
-from kubectl_upgrade.steps.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
-from kubectl_upgrade.steps.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
-from kubectl_upgrade.steps.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.components.emulation import EndEmulation, finish_emulation
+from kubectl_upgrade.steps.components.etcd import CANCEL, CANCEL_BY_HAND, AllowEtcdDowngrade
+from kubectl_upgrade.steps.components.kubeadm import GIVE_BACK, KeepSettings, KubeadmApply
+from kubectl_upgrade.steps.components.kubelet import RESTORE_SERVER_BY_HAND, KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.machines import managed_object
 from kubectl_upgrade.steps.retired import RetiredStep
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, WholeCluster, machine
 from kubectl_upgrade.text.formatting import some_of

@@ -11,7 +11,7 @@ from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Stage
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 from kubectl_upgrade.workloads.evictions.holds import unfinished_work
 from kubectl_upgrade.world import Json
 

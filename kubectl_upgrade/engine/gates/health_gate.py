@@ -26,7 +26,7 @@ from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.run.excuse import Excuse, Kind
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.workloads.excuses.scope import SETTLE_SECONDS, Scope

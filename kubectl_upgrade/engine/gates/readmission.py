@@ -12,7 +12,7 @@ from kubectl_upgrade.model.errors import ApiError, NodeSkippedError, StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.kubelet import KubeletViaOwnApiserver
+from kubectl_upgrade.steps.components.kubelet import KubeletViaOwnApiserver
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import some_of, visible
 

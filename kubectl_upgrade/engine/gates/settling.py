@@ -11,8 +11,8 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.retry import GOOD_ANSWERS
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.draining.drain import UncordonNode
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 

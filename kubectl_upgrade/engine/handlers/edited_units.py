@@ -12,7 +12,7 @@ from kubectl_upgrade.model.host.packaged_units import KEEP_EDITED_UNIT, Service,
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.package_families import BINARY
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.containerd import ContainerdStep
+from kubectl_upgrade.steps.maintenance.containerd import ContainerdStep
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.text.formatting import some_of
 

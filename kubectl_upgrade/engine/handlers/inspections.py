@@ -9,8 +9,8 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.maintenance.renewal import Renewal
 from kubectl_upgrade.steps.restart import OneRestart
 from kubectl_upgrade.steps.targets import machine
 

@@ -1,7 +1,7 @@
 """Tells the operator how to continue before a run reboots the machine that the client runs on."""
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.targets import machine
 
 

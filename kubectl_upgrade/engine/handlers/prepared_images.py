@@ -7,7 +7,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import PullImages
+from kubectl_upgrade.steps.software.binaries import PullImages
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.text.formatting import some_of
 

@@ -20,10 +20,10 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import targets_of
 from kubectl_upgrade.rules import etcd_repository, is_worker_image, needed_images
 from kubectl_upgrade.steps.base import Action, Step
-from kubectl_upgrade.steps.binaries import FetchPackages
-from kubectl_upgrade.steps.etcd import PullEtcd
+from kubectl_upgrade.steps.components.etcd import PullEtcd
+from kubectl_upgrade.steps.software.binaries import FetchPackages
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.targets import NodeTarget, machine
-from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Downloads, Fence, World
 

@@ -34,19 +34,25 @@ from kubectl_upgrade.engine.try_pod.pulls import require_pull_after_boot, take_p
 from kubectl_upgrade.engine.try_pod.scheduler import require_scheduler
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import FetchPackages, InstallKubeadm, PullImages, TryControlPlane, TryKubelet
-from kubectl_upgrade.steps.containerd import FetchContainerd
-from kubectl_upgrade.steps.control_plane import RestoreControlPlane
+from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
+from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade, BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.components.rollback import RestoreManifests
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade, BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.hooks import BeforeDrain, Hook
-from kubectl_upgrade.steps.maintenance import WaitMachine
-from kubectl_upgrade.steps.reboot import RebootStep
-from kubectl_upgrade.steps.rollback import RestoreManifests
+from kubectl_upgrade.steps.maintenance.containerd import FetchContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.run_label import UnmarkNode
+from kubectl_upgrade.steps.software.binaries import (
+    FetchPackages,
+    InstallKubeadm,
+    PullImages,
+    TryControlPlane,
+    TryKubelet,
+)
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
-from kubectl_upgrade.steps.uploads import UploadFiles
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 
 

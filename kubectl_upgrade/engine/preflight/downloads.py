@@ -7,7 +7,7 @@ from kubectl_upgrade.model.host.download_index import VerifiedDownloads
 from kubectl_upgrade.planfile.drift import Drifts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
-from kubectl_upgrade.steps.uploads import UploadFiles
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 

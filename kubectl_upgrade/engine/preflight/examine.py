@@ -43,9 +43,9 @@ from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, 
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.targets import stage_targets
 from kubectl_upgrade.planner.check_context import context_of_plan
-from kubectl_upgrade.steps.binaries import InstallKubeadm
-from kubectl_upgrade.steps.maintenance import InstallUpdates
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm
 from kubectl_upgrade.steps.targets import Managed, WholeCluster
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import Machine, World

@@ -10,10 +10,10 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.older_formats.findings import regenerated_fields
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.targets import stage_targets
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.emulation import UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import KeepSettings, KubeadmApply, KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
+from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings, KubeadmApply, KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 

@@ -26,7 +26,7 @@ from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.traits import is_a
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.text.formatting import duration, visible

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
-from kubectl_upgrade.steps.containerd import ContainerdStep, FetchContainerd, InstallContainerd
-from kubectl_upgrade.steps.maintenance import WaitMachine
+from kubectl_upgrade.steps.maintenance.containerd import ContainerdStep, FetchContainerd, InstallContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 
 _VERSIONED: tuple[type[ContainerdStep | WaitMachine], ...] = (ContainerdStep, WaitMachine)
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.cluster.endpoint import host_and_port, is_one_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
-from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
+from kubectl_upgrade.steps.components.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver
 from kubectl_upgrade.steps.traits import restarts_through_kubeadm
 
 _TO_ENDPOINT, _TO_OWN_APISERVER = KubeletViaEndpoint.NAME, KubeletViaOwnApiserver.NAME

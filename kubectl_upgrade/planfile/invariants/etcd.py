@@ -8,13 +8,13 @@ from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.planfile.expected import etcd_before_hop
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubeadm
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.hooks import NodeHook
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm
 from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a, needs_drain
 from kubectl_upgrade.steps.waits import WaitControlPlane, WaitEtcd
 

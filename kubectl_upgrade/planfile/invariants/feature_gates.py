@@ -6,8 +6,8 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
 from kubectl_upgrade.rules.gates import permanent_gates
-from kubectl_upgrade.steps.flags import ReplaceFlags
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 
 
 def only_permanent_gates_are_dropped(resolved: ResolvedPlan) -> Iterator[Problem]:

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan
-from kubectl_upgrade.steps.binaries import PackageStep
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
-from kubectl_upgrade.steps.maintenance import FetchUpdates, UpdateStep
-from kubectl_upgrade.steps.managed import Rollout
-from kubectl_upgrade.steps.renewal import Renewal, RenewCertificates
+from kubectl_upgrade.steps.machines.upgrade import Rollout
+from kubectl_upgrade.steps.maintenance.operating_system import FetchUpdates, UpdateStep
+from kubectl_upgrade.steps.maintenance.renewal import Renewal, RenewCertificates
+from kubectl_upgrade.steps.software.binaries import PackageStep
 from kubectl_upgrade.steps.traits import changes_kubelet, is_a, needs_drain
 
 

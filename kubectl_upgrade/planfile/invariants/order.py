@@ -7,10 +7,16 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.plan.inventory import are_upgraded
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import CleanKubeletFlags, PrepareKubelet, ReplaceKubelet, RestartKubelet, flags_left
-from kubectl_upgrade.steps.managed import Rollout
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import (
+    CleanKubeletFlags,
+    PrepareKubelet,
+    ReplaceKubelet,
+    RestartKubelet,
+    flags_left,
+)
+from kubectl_upgrade.steps.machines.upgrade import Rollout
+from kubectl_upgrade.steps.software.binaries import InstallKubelet
 from kubectl_upgrade.steps.traits import changes_only_kubelet, installs_kubelet_package, is_a
 
 

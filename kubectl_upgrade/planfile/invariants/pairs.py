@@ -7,14 +7,19 @@ from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.rules import may_skip_drain
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubelet
-from kubectl_upgrade.steps.containerd import InstallContainerd
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import (
+    KubeletViaEndpoint,
+    KubeletViaOwnApiserver,
+    ReplaceKubelet,
+    RestartKubelet,
+)
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import KubeletViaEndpoint, KubeletViaOwnApiserver, ReplaceKubelet, RestartKubelet
-from kubectl_upgrade.steps.maintenance import RebootNode, WaitMachine
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.containerd import InstallContainerd
+from kubectl_upgrade.steps.maintenance.operating_system import RebootNode, WaitMachine
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.run_label import MarkNode, UnmarkNode
+from kubectl_upgrade.steps.software.binaries import InstallKubelet
 from kubectl_upgrade.steps.traits import (
     changes_kubelet,
     installs_kubelet,

@@ -9,12 +9,12 @@ from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import InstallKubelet, PackageStep
-from kubectl_upgrade.steps.control_plane import RestoreControlPlane
-from kubectl_upgrade.steps.etcd import AllowEtcdDowngrade
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
-from kubectl_upgrade.steps.rollback import FromBackup, RestoreObjects, RestoreStaticPods
+from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
+from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
+from kubectl_upgrade.steps.components.rollback import FromBackup, RestoreObjects, RestoreStaticPods
+from kubectl_upgrade.steps.software.binaries import InstallKubelet, PackageStep
 
 
 def upgrades_roll_nothing_back(resolved: ResolvedPlan) -> Iterator[Problem]:

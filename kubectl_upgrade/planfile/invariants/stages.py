@@ -10,8 +10,8 @@ from kubectl_upgrade.planfile.sequences import sequence_of, window_seconds_neede
 from kubectl_upgrade.planfile.targets import MANAGED
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Pinned, Step
+from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.traits import installs_kubelet, restarts_anything
 
 # Many nodes may change their repository or held packages at once. Any other change interrupts something on the node.

@@ -6,7 +6,7 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from kubectl_upgrade.steps.traits import restarts_static_pods
 
 

@@ -7,12 +7,12 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATION_SINCE
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.control_plane import ReplaceControlPlane
-from kubectl_upgrade.steps.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
-from kubectl_upgrade.steps.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
-from kubectl_upgrade.steps.kubelet import PrepareKubelet
-from kubectl_upgrade.steps.managed import Rollout
+from kubectl_upgrade.steps.components.control_plane import ReplaceControlPlane
+from kubectl_upgrade.steps.components.emulation import EmulateVersion, EndEmulation, RewriteManifests, UpgradeAddOns
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode, KubeadmUpgrade
+from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
+from kubectl_upgrade.steps.machines.upgrade import Rollout
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 from kubectl_upgrade.steps.traits import changes_only_kubelet, is_a
 from kubectl_upgrade.steps.waits import WaitAddOns
 

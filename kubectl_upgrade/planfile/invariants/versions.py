@@ -16,8 +16,8 @@ from kubectl_upgrade.model.versions import (
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.traits import installs_kubelet_package
 from kubectl_upgrade.steps.waits import WaitControlPlane
 from kubectl_upgrade.text.formatting import some_of

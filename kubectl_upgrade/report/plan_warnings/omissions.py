@@ -7,7 +7,7 @@ from kubectl_upgrade.planfile.targets import left_behind, stages_of
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.safeguards import removed_step
 from kubectl_upgrade.steps import STEPS
-from kubectl_upgrade.steps.etcd import BackupEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd
 
 
 def omissions(plan: Plan, original: Plan, reported: Collection[str]) -> Iterator[PlanWarning]:

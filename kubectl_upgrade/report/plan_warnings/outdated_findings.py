@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
-from kubectl_upgrade.steps.etcd import PullEtcd
-from kubectl_upgrade.steps.flags import ReplaceFlags
-from kubectl_upgrade.steps.kubeadm import KeepSettings
-from kubectl_upgrade.steps.repository_key import RefreshRepositoryKey
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.etcd import PullEtcd
+from kubectl_upgrade.steps.components.flags import ReplaceFlags
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
+from kubectl_upgrade.steps.software.repository_key import RefreshRepositoryKey
 
 # The words with which a check promises a step → the steps that keep the promise. A plan stores findings only as text.
 PROMISES: dict[str, tuple[type[Step], ...]] = {

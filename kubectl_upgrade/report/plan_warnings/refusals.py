@@ -13,7 +13,7 @@ from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
 from kubectl_upgrade.planfile.retired import retired_steps
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import rules_between
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.text.formatting import some_of
 
 _ETCD_MINIMUM = "etcd-minimum"

@@ -10,10 +10,10 @@ from kubectl_upgrade.planfile.targets import left_behind, stages_of, upgraded_un
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.empty_soaks import empty_soaks
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane
+from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.hooks import Hook
-from kubectl_upgrade.steps.kubeadm import KeepSettings
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
 from kubectl_upgrade.text.formatting import several, some_of
 
 # a pod's default grace period alone is half of this

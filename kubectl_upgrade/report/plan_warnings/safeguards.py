@@ -15,14 +15,14 @@ from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.binaries import TryControlPlane
-from kubectl_upgrade.steps.clean_up import CleanUp
-from kubectl_upgrade.steps.containerd import ContainerdStep
-from kubectl_upgrade.steps.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
+from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
+from kubectl_upgrade.steps.components.kubeadm import KubeadmApply
 from kubectl_upgrade.steps.draining.drain import DrainNode
-from kubectl_upgrade.steps.etcd import BackupEtcd, PullEtcd
-from kubectl_upgrade.steps.kubeadm import KubeadmApply
-from kubectl_upgrade.steps.renewal import Renewal
+from kubectl_upgrade.steps.maintenance.containerd import ContainerdStep
+from kubectl_upgrade.steps.maintenance.renewal import Renewal
+from kubectl_upgrade.steps.software.binaries import TryControlPlane
+from kubectl_upgrade.steps.software.clean_up import CleanUp
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.traits import needs_drain
 from kubectl_upgrade.text.formatting import some_of

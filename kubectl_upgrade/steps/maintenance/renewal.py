@@ -6,10 +6,10 @@ from typing import Annotated
 from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ControlPlane
 from kubectl_upgrade.model.plan.types import CertificateName, Size
 from kubectl_upgrade.steps.base import Action, step
+from kubectl_upgrade.steps.components.rollback import PUTS_ITSELF_BACK
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm
 from kubectl_upgrade.steps.effects.restart import kubelet_replacement, one_restart
 from kubectl_upgrade.steps.restart import OneRestart, manifest_arguments
-from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK
 from kubectl_upgrade.steps.targets import NodeTarget
 
 _ACTION = "renew-files"

@@ -10,9 +10,9 @@ from kubectl_upgrade.model.plan.types import MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
+from kubectl_upgrade.steps.components.kubeadm import KUBELETS_GRACE, LIMIT_SECONDS, Grace, optional_arguments
 from kubectl_upgrade.steps.effects import Effects, Site, api, kubeadm
 from kubectl_upgrade.steps.effects.restart import VIRTUAL_IP
-from kubectl_upgrade.steps.kubeadm import KUBELETS_GRACE, LIMIT_SECONDS, Grace, optional_arguments
 from kubectl_upgrade.steps.targets import NodeTarget
 from kubectl_upgrade.world import Json
 

@@ -12,8 +12,8 @@ from kubectl_upgrade.model.cluster.machines import image_field
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import StepContext
+from kubectl_upgrade.steps.machines import managed_object
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import Json

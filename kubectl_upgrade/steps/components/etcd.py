@@ -7,9 +7,9 @@ from kubectl_upgrade.model.plan.types import EtcdLine, EtcdTag
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, StepContext, step
-from kubectl_upgrade.steps.binaries import pull_images_arguments
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, only
 from kubectl_upgrade.steps.effects.images import TRIAL_EFFECTS, pull_images
+from kubectl_upgrade.steps.software.binaries import pull_images_arguments
 from kubectl_upgrade.steps.targets import NodeTarget
 
 # More than the time limits of etcdctl and etcdutl in the action together.

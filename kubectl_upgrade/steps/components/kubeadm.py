@@ -10,9 +10,9 @@ from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.model.plan.types import KubeadmError, MinorLine, Pattern, Range, Size
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.steps.base import Action, Step, step
-from kubectl_upgrade.steps.binaries import InstallKubeadm
 from kubectl_upgrade.steps.effects import Effects, Site, kubeadm, only
 from kubectl_upgrade.steps.effects.restart import before_stop
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm
 from kubectl_upgrade.steps.targets import NodeTarget
 
 # longer than the sum of kubeadm's own timeouts (kubeadm-config.v1beta4, Timeouts): preflight, image pulls, 5 min for

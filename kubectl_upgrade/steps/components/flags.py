@@ -11,8 +11,8 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules.replacements import argument_changes, replaced_flags
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, PATCH_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Permission, Step, StepContext, step
+from kubectl_upgrade.steps.components.feature_gates import config_map_of, drop_gates, has_gates
 from kubectl_upgrade.steps.effects import Effects, Site, api
-from kubectl_upgrade.steps.feature_gates import config_map_of, drop_gates, has_gates
 from kubectl_upgrade.world import Json
 
 ComponentFlag = Annotated[

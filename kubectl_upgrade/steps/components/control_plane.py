@@ -5,12 +5,12 @@ from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.model.plan.types import EtcdTag, KubeadmError, MinorLine
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Pinned, Step, step
-from kubectl_upgrade.steps.binaries import InstallKubeadm, older_binary
+from kubectl_upgrade.steps.components.kubeadm import ignored_errors_argument, older_manifest
+from kubectl_upgrade.steps.components.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
 from kubectl_upgrade.steps.effects import Effects, Site, file, kubeadm, packages
 from kubectl_upgrade.steps.effects.restart import CONFIRMATION, kubelet_binary, one_restart
-from kubectl_upgrade.steps.kubeadm import ignored_errors_argument, older_manifest
 from kubectl_upgrade.steps.restart import OneRestart
-from kubectl_upgrade.steps.rollback import PUTS_ITSELF_BACK, RestoreStaticPods
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm, older_binary
 from kubectl_upgrade.steps.targets import NodeTarget
 
 # Enough to repeat the trial if settings have changed, to wait five minutes each for the new components and for a

@@ -3,8 +3,9 @@
 `@step` declares what a step does to a node, and its docstring goes into the manual. `action` names the script in
 `node/actions/` that does the work, with its arguments and its timeout in seconds. `effects` lists what that changes.
 
-`Step` in `base.py` defines the settings. `work="rest"` is the reports' column for remaining work, `software="other"`
-means that no kubelet is installed, and `held` in `changes` is the package manager's hold on Kubernetes packages.
+`Step` in `steps/base.py` defines the settings. `work="rest"` is the reports' column for remaining work,
+`software="other"` means that no kubelet is installed, and `held` in `changes` is the package manager's hold on
+Kubernetes packages.
 """
 
 from typing import Annotated
@@ -15,7 +16,7 @@ from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.model.plan.types import KubeadmError, OneOf, Size
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.base import Action, Step, step
-from kubectl_upgrade.steps.binaries import InstallKubeadm, InstallKubelet, older_binary
+from kubectl_upgrade.steps.components.kubeadm import ignored_errors_argument
 from kubectl_upgrade.steps.effects import Effects, Site, command, file, kubeadm, only, packages
 from kubectl_upgrade.steps.effects.restart import (
     CONFIRMATION,
@@ -25,7 +26,7 @@ from kubectl_upgrade.steps.effects.restart import (
     kubelet_binary,
     kubelet_replacement,
 )
-from kubectl_upgrade.steps.kubeadm import ignored_errors_argument
+from kubectl_upgrade.steps.software.binaries import InstallKubeadm, InstallKubelet, older_binary
 from kubectl_upgrade.steps.targets import NodeTarget
 
 _POD_INFRA = "pod-infra-container-image"

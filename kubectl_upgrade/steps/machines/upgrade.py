@@ -6,11 +6,11 @@ from kubectl_upgrade.facts.machines.objects import spec_version
 from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
 from kubectl_upgrade.model.plan.types import Seconds
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.steps import managed_object
 from kubectl_upgrade.steps.base import Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, api
 from kubectl_upgrade.steps.local_data import begin_rollout
-from kubectl_upgrade.steps.managed_rollout import RolloutWait, is_rolled_out
+from kubectl_upgrade.steps.machines import managed_object
+from kubectl_upgrade.steps.machines.rollout import RolloutWait, is_rolled_out
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -23,7 +23,7 @@ from kubectl_upgrade.steps.base import Action, Step, StepContext, step
 from kubectl_upgrade.steps.effects import Effects, Site, command, other, packages
 from kubectl_upgrade.steps.effects.images import SANDBOX_IMAGE
 from kubectl_upgrade.steps.effects.restart import before_stop
-from kubectl_upgrade.steps.reboot import RebootStep
+from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.steps.try_pod import TEST_POD
 from kubectl_upgrade.text.formatting import some_of

@@ -1,0 +1,1 @@
+"""Steps that upgrade or restore the control plane, etcd and the kubelet."""

@@ -1,0 +1,1 @@
+"""Steps for nodes that Cluster API or machine-controller replaces."""

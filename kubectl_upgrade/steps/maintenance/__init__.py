@@ -1,0 +1,1 @@
+"""Steps that maintain a node without changing its Kubernetes version."""
