@@ -18,7 +18,7 @@ from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
-from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import targets_of_hop
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -9,7 +9,7 @@ from kubectl_upgrade.differences.compare import CONFIG_MAP, Comparison, Lines, s
 from kubectl_upgrade.differences.kubelet import CONFIG
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import targets_of_hop
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings, KubeadmUpgrade
 from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode

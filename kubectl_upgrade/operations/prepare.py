@@ -36,7 +36,7 @@ from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import node_targets, targets_of
+from kubectl_upgrade.planfile.stages.targets import node_targets, targets_of
 from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.steps.software.binaries import TryControlPlane

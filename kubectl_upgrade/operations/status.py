@@ -29,10 +29,10 @@ from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.operations.down_now import DownNow, DownWorkloads
 from kubectl_upgrade.operations.status_answer import Answer, Evidence, answer_of
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
+from kubectl_upgrade.planfile.summary.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep

@@ -15,7 +15,7 @@ from kubectl_upgrade.model.errors import ApiError, PlanError
 from kubectl_upgrade.model.names import PLAN_REPAIR, PROBE_PATH, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.planfile.targets import last_changes
+from kubectl_upgrade.planfile.stages.targets import last_changes
 from kubectl_upgrade.world import World
 
 type State = Literal["none", "running", "paused", "waiting", "failed", "aborting", "unknown"]

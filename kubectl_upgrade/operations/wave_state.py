@@ -16,7 +16,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import NAMESPACE, PREPARE_RUN_ID
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
-from kubectl_upgrade.planfile.targets import left_behind, rolled_out
+from kubectl_upgrade.planfile.stages.targets import left_behind, rolled_out
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World
 

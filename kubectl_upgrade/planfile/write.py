@@ -6,11 +6,11 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.plan.planned_machines import MachineDeployment
+from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.findings import group_findings
-from kubectl_upgrade.planfile.overview import overview, title
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, PoolTargets, Stage
-from kubectl_upgrade.planfile.targets import staying_pools, targets_of_hop
-from kubectl_upgrade.planfile.trailer import trailer_lines
+from kubectl_upgrade.planfile.stages.targets import staying_pools, targets_of_hop
+from kubectl_upgrade.planfile.summary.overview import overview, title
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import KubeadmPreflight
 from kubectl_upgrade.steps.components.emulation import EmulateVersion

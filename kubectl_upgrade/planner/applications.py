@@ -8,7 +8,7 @@ from kubectl_upgrade.checks.workload_data.local_data import local_data_of
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import Applications, ExpectedLosses, Plan, Stage
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import visible

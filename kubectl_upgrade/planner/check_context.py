@@ -14,9 +14,9 @@ from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS
 from kubectl_upgrade.model.cluster.local_volumes import Consent
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor, kubelet_restarts
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets, stages_of, upgraded_undrained
+from kubectl_upgrade.planfile.stages.kubelet_restarts import drained_within_minor, kubelet_restarts
+from kubectl_upgrade.planfile.stages.targets import stage_targets, stages_of, upgraded_undrained
 from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
 from kubectl_upgrade.planner.dropped_gates import missed_gates

@@ -15,7 +15,7 @@ from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.plan.inventory import are_upgraded
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.expected import etcd_before_hop
+from kubectl_upgrade.planfile.drift.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.planner.hops import hops_of

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import targets_of_hop
 from kubectl_upgrade.planner.clean_up import with_clean_up
 from kubectl_upgrade.planner.connection_hold import with_connection_hold
 from kubectl_upgrade.planner.hooks import with_hooks

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterator
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planner.default_plan import maintenance_in
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep

@@ -5,8 +5,8 @@ from dataclasses import replace
 from itertools import groupby
 
 from kubectl_upgrade.model.plan.inventory import Pool
-from kubectl_upgrade.planfile.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage
+from kubectl_upgrade.planfile.stages.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.planner.base_order import BaseOrder
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode

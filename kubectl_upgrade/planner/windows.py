@@ -6,7 +6,7 @@ from dataclasses import replace
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Hop
-from kubectl_upgrade.planfile.sequences import sequences
+from kubectl_upgrade.planfile.stages.sequences import sequences
 
 
 def with_window(

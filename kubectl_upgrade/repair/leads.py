@@ -7,7 +7,7 @@ from hashlib import sha256
 from urllib.parse import urlsplit
 
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.repair.apply import stored_plan
 from kubectl_upgrade.repair.discovery import Leads
 from kubectl_upgrade.repair.plan import RepairPlan, is_node_address, state_key

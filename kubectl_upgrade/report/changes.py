@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode, fields_of
 from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.targets import targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import targets_of_hop
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Json
 

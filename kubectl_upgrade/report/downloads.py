@@ -11,7 +11,7 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, kubelets_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import node_targets, stages_of
+from kubectl_upgrade.planfile.stages.targets import node_targets, stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.rules import OFFICIAL_REGISTRY, etcd_repository, needed_images, unknown_images
 from kubectl_upgrade.steps.base import Step

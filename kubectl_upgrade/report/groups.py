@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.plan.inventory import ControlPlane, PoolNode
-from kubectl_upgrade.planfile.edits import find_edits
+from kubectl_upgrade.planfile.edits.detect import find_edits
 from kubectl_upgrade.planfile.plan import Plan, digest
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.sizes import remove_size
 from kubectl_upgrade.text.formatting import several

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubectl_upgrade.engine.effects import effects_of_engine
-from kubectl_upgrade.planfile.effects import StepEffects, effects_of, on_node
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.stages.effects import StepEffects, effects_of, on_node
 from kubectl_upgrade.steps.effects import Effect
 from kubectl_upgrade.steps.targets import Target, WholeCluster
 from kubectl_upgrade.text.formatting import some_of

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
-from kubectl_upgrade.planfile.edits import Edits, find_edits
-from kubectl_upgrade.planfile.overview import overview, title
+from kubectl_upgrade.planfile.edits.detect import Edits, find_edits
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
+from kubectl_upgrade.planfile.summary.overview import overview, title
 from kubectl_upgrade.report.departures import Departure, departures
 from kubectl_upgrade.report.estimate import estimate
 from kubectl_upgrade.report.plan_warnings import warnings_of

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.model.run.journal_entry import decode_entries, events_of, last_event
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import last_changes, stage_targets, stages_of
+from kubectl_upgrade.planfile.stages.targets import last_changes, stage_targets, stages_of
 from kubectl_upgrade.repair.order import targets_of
 from kubectl_upgrade.repair.plan import HOP, RepairPlan
 from kubectl_upgrade.repair.plan_file import load_any

@@ -7,7 +7,7 @@ from kubectl_upgrade.decisions.unmanaged_components import unmanaged_components
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.run.downtime import DOWN
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.repair.plan import RepairPlan
 from kubectl_upgrade.repair.summary import repairs
 from kubectl_upgrade.report.availability import describe_availability

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
 from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.steps.base import Step

@@ -14,8 +14,8 @@ from kubectl_upgrade.model.host.kubelet_config import KubeletConfig
 from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.drift import drift_of
-from kubectl_upgrade.planfile.expected import Progress
+from kubectl_upgrade.planfile.drift.detect import drift_of
+from kubectl_upgrade.planfile.drift.expected import Progress
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, Selection
 from kubectl_upgrade.planner.workers import left_out_of

@@ -12,7 +12,7 @@ from kubectl_upgrade.checks import CHECKS
 from kubectl_upgrade.cli.commands.explain import explain, values
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.planner.stages import STAGES
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.targets import WholeCluster, Worker

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubectl_upgrade.engine.effects import effects_of_engine
-from kubectl_upgrade.planfile.effects import effects_of, on_node
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.stages.effects import effects_of, on_node
 from kubectl_upgrade.steps.effects import Effect
 from kubectl_upgrade.steps.targets import WholeCluster
 from tests.effects.patterns import covers_command, covers_path, covers_request

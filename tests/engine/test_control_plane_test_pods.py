@@ -4,7 +4,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.sample import sample

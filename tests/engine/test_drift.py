@@ -20,8 +20,8 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.plan.inventory import ClusterConfiguration, ComponentVersions, ControlPlane, Manifests
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.drift import drift_of
-from kubectl_upgrade.planfile.expected import Progress
+from kubectl_upgrade.planfile.drift.detect import drift_of
+from kubectl_upgrade.planfile.drift.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.errors import StepError, StoppedError, WindowClosedEr
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Plan, Waiver
-from kubectl_upgrade.planfile.targets import StageTarget, node_targets
+from kubectl_upgrade.planfile.stages.targets import StageTarget, node_targets
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.restarts import cut_ssh
 from kubectl_upgrade.simulation.sample import sample

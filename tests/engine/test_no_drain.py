@@ -9,7 +9,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planfile.plan import planned_steps
-from kubectl_upgrade.planfile.targets import upgraded_undrained
+from kubectl_upgrade.planfile.stages.targets import upgraded_undrained
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.review import review
 from kubectl_upgrade.simulation.faults import Fault

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.gates.capacity import node_of
 from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault, Point
 from kubectl_upgrade.simulation.sample import sample

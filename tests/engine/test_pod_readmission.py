@@ -11,8 +11,8 @@ from kubectl_upgrade.model.errors import PreflightError, StepError, StoppedError
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.kubelet_restarts import kubelet_restarts
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.kubelet_restarts import kubelet_restarts
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.node import new_node

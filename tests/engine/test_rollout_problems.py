@@ -8,7 +8,7 @@ from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.admission import Webhook

@@ -9,8 +9,8 @@ from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
-from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.planfile.stages.kubelet_restarts import drained_within_minor
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.objects import KUBE_SYSTEM

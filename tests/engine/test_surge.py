@@ -8,8 +8,8 @@ import pytest
 from kubectl_upgrade.model.errors import AccessError, PlanError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.operations.plan import plan_rollback
-from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.report.departures import departures

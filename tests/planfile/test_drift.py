@@ -13,11 +13,11 @@ from kubectl_upgrade.model.plan.inventory import ReplacedObjects
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
-from kubectl_upgrade.planfile.drift import Drifts, drift_of
-from kubectl_upgrade.planfile.expected import Progress
+from kubectl_upgrade.planfile.drift.detect import Drifts, drift_of
+from kubectl_upgrade.planfile.drift.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample

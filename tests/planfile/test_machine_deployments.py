@@ -11,10 +11,10 @@ from kubectl_upgrade.model.cluster.machines import ClusterObject, DeploymentObje
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.planfile.drift.skipped_targets import managed_skipped
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.skipped_targets import managed_skipped
-from kubectl_upgrade.planfile.targets import left_behind, targets_of
+from kubectl_upgrade.planfile.stages.targets import left_behind, targets_of
 from tests.support import golden
 from tests.support.sample_facts import sample_facts
 from tests.support.stages import stage_named

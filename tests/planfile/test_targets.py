@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.planfile.stages.targets import targets_of
 from kubectl_upgrade.steps.targets import WholeCluster, Worker
 from tests.support.stages import stage_named
 

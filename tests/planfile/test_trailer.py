@@ -9,8 +9,8 @@ import pytest
 
 from kubectl_upgrade.documents.limits import MAX_BYTES
 from kubectl_upgrade.documents.packing import pack, unpack
+from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.trailer import trailer_lines
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.review import review

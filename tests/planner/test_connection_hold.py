@@ -3,8 +3,8 @@
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError, StoppedError
-from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Options

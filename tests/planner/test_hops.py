@@ -10,10 +10,10 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.drift import drift_of
+from kubectl_upgrade.planfile.drift.detect import drift_of
 from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import left_behind, targets_of
+from kubectl_upgrade.planfile.stages.targets import left_behind, targets_of
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.hops import way_to
 from kubectl_upgrade.planner.make_plan import make_plan

@@ -8,9 +8,9 @@ import pytest
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import LabelPool, PoolLimits, PoolOptions, Selection
 from kubectl_upgrade.report.plan_warnings import warnings_of

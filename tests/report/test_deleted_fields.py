@@ -17,9 +17,9 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.documents.yaml import read_yaml
 from kubectl_upgrade.model.errors import PlanError
+from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.schema import PUBLISHED
-from kubectl_upgrade.planfile.trailer import trailer_lines
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from tests.support.plan_edits import PLANS, RiskyEdit
 

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.planfile.edits import find_edits
+from kubectl_upgrade.planfile.edits.detect import find_edits
 from kubectl_upgrade.planfile.invariants import check
-from kubectl_upgrade.planfile.overview import overview
 from kubectl_upgrade.planfile.read import load_checked
+from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.departures import departures
 from kubectl_upgrade.report.review import review

@@ -10,10 +10,10 @@ import pytest
 
 from kubectl_upgrade.documents.codec import fields_of, members
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.edits import find_edits
+from kubectl_upgrade.planfile.edits.detect import find_edits
+from kubectl_upgrade.planfile.edits.trailer import COPIED, trailer_lines
 from kubectl_upgrade.planfile.plan import After, Plan, PlannedStep, Stage
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
-from kubectl_upgrade.planfile.trailer import COPIED, trailer_lines
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.report.plan_warnings import warnings_of
 from kubectl_upgrade.report.plan_warnings.edits import edit_warnings

@@ -24,7 +24,7 @@ from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.planfile.stages.targets import targets_of
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault

@@ -25,7 +25,7 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_u
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan, Waiver
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.planfile.targets import left_behind, node_targets
+from kubectl_upgrade.planfile.stages.targets import left_behind, node_targets
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from tests.resilience.decisions import Situation, plan_of_rollback, plan_of_upgrade
 from tests.resilience.edits import EDITS
 from tests.resilience.life import Decision, Life, Lived, compare, defect_of, live

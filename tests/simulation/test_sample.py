@@ -11,7 +11,7 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.drift import drift_of
+from kubectl_upgrade.planfile.drift.detect import drift_of
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, Waiver
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Waiver
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planner.options import Options
 
 UNTIL = "2999-01-31"

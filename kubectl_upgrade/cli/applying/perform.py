@@ -80,8 +80,8 @@ async def _confirmed(lines: Iterable[str]) -> bool:
 
 def confirmation(ready: ReadyPlan, context: str, expected: Estimate, limits: Limits) -> Iterator[str]:
     """What the operator reads before typing `yes`."""
-    from kubectl_upgrade.planfile.overview import node_counts
-    from kubectl_upgrade.planfile.pool_overview import window_row
+    from kubectl_upgrade.planfile.summary.overview import node_counts
+    from kubectl_upgrade.planfile.summary.pool_overview import window_row
     from kubectl_upgrade.report.plan_warnings.risks import risks
 
     plan = ready.plan

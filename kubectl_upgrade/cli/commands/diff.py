@@ -14,7 +14,7 @@ from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
 from kubectl_upgrade.model.errors import AccessError, UsageError
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.planfile.drift import Drifts
+    from kubectl_upgrade.planfile.drift.detect import Drifts
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world import World
 

@@ -109,7 +109,7 @@ def show(
 def _show_plan(
     file: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, node: str, verbose: bool, text: bool
 ) -> None:
-    from kubectl_upgrade.planfile.targets import node_targets
+    from kubectl_upgrade.planfile.stages.targets import node_targets
     from kubectl_upgrade.repair.plan import RepairPlan
     from kubectl_upgrade.repair.plan_file import load_any
     from kubectl_upgrade.report.node_changes import node_changes

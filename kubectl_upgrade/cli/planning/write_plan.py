@@ -41,8 +41,8 @@ def write_plan(
 
 def print_plan(made: Plan, expected: Estimate | None = None) -> None:
     """Print the plan's cluster, versions and digest, and how long it may take: by default, going by the plan alone."""
-    from kubectl_upgrade.planfile.overview import node_counts, overview
     from kubectl_upgrade.planfile.plan import digest
+    from kubectl_upgrade.planfile.summary.overview import node_counts, overview
     from kubectl_upgrade.report.estimate import estimate
     from kubectl_upgrade.report.plan_warnings.risks import risks
 

@@ -24,7 +24,7 @@ _CELL = 7
 
 def left_behind_lines(plan: Plan, unplanned: Iterable[str] = ()) -> Iterator[str]:
     """One line, or none if every kubelet was upgraded."""
-    from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind
+    from kubectl_upgrade.planfile.stages.targets import awaiting_deletion, left_behind
 
     names = tuple(dict.fromkeys((*left_behind(plan), *awaiting_deletion(plan), *unplanned)))
     if names:
@@ -99,7 +99,7 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
 
 def _work_done(plan: Plan, history: History) -> str:
     """The number of nodes, and the duration."""
-    from kubectl_upgrade.planfile.targets import last_changes, left_behind, node_targets
+    from kubectl_upgrade.planfile.stages.targets import last_changes, left_behind, node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
     planned = last_changes(plan)
@@ -115,7 +115,7 @@ def _work_done(plan: Plan, history: History) -> str:
 
 def _finished_rollouts(plan: Plan, history: History) -> str:
     """Count the MachineDeployments and topologies whose Machines were replaced, as in ` and 1 of 2 groups`."""
-    from kubectl_upgrade.planfile.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
+    from kubectl_upgrade.planfile.stages.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
     from kubectl_upgrade.steps.targets import Managed
 
     planned = {

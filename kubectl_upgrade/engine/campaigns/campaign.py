@@ -24,7 +24,7 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.model.names import NAMESPACE, RESULTS_NAME
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Plan, digest
-from kubectl_upgrade.planfile.targets import left_behind
+from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 

@@ -42,7 +42,7 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_unchecked
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.steps.targets import NodeTarget, Worker, machine
 from kubectl_upgrade.world import World
 

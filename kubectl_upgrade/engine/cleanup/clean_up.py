@@ -22,7 +22,7 @@ from kubectl_upgrade.model.errors import AccessError, ApiError, ConflictError, N
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION, PROBE_NAME
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.draining.surge import cancel_restarts

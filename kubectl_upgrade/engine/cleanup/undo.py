@@ -23,7 +23,7 @@ from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION, etcd_pin
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG, change_kubeadm_config
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.components.emulation import EndEmulation, finish_emulation

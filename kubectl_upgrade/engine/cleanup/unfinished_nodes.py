@@ -6,7 +6,7 @@ from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.model.errors import AccessError, NodeSkippedError, NotFoundError, StepError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.targets import Target, Worker

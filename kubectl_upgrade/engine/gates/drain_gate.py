@@ -16,7 +16,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker

@@ -18,7 +18,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import Managed, Worker
 
 

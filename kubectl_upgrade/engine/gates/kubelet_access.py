@@ -14,7 +14,7 @@ from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.cluster.apiserver import KubeletAnswer
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.text.redaction import redacted

@@ -26,7 +26,7 @@ from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 from kubectl_upgrade.text.formatting import some_of, visible
 from kubectl_upgrade.workloads.excuses.scope import ignored_excuse

@@ -5,7 +5,7 @@ from math import ceil
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.plan.inventory import ControlPlane
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
 

@@ -10,7 +10,7 @@ from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.cluster.kept_pods import PRESSURE_SECONDS, KubeletRestart
 from kubectl_upgrade.model.errors import ApiError, NodeSkippedError, StepError
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.kubelet_restarts import restarts_under_pods
+from kubectl_upgrade.planfile.stages.kubelet_restarts import restarts_under_pods
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubelet import KubeletViaOwnApiserver
 from kubectl_upgrade.steps.targets import Worker

@@ -22,7 +22,7 @@ from kubectl_upgrade.engine.gates.undrained_pods import record_undrained_pods
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.plan.inventory import ControlPlane
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.workloads.excuses.scope import unrelated_excuse

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts, Kubeadm
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Machine

@@ -8,7 +8,7 @@ from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import TargetId
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.traits import installs_kubelet
 from kubectl_upgrade.workloads.health import ADD_ONS, DAEMON_SET, POD, Health, Workload
 from kubectl_upgrade.workloads.regressions.node_record import NodeState, has_finished

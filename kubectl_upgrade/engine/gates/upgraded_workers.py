@@ -13,7 +13,7 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError, awaiting
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.targets import Managed, Worker
 from kubectl_upgrade.text.formatting import several, some_of
 

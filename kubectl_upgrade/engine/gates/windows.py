@@ -10,8 +10,8 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.sequences import StageSequence, sequence_of, window_seconds_needed
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.sequences import StageSequence, sequence_of, window_seconds_needed
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 
 

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import BACKUP_SUMS, Fence, Machine, World

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError, StepError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import nodes_at_once, targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import nodes_at_once, targets_of_hop
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.forecast import ForecastDrains
 from kubectl_upgrade.text.formatting import several

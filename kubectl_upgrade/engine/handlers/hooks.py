@@ -15,7 +15,7 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
-from kubectl_upgrade.planfile.targets import StageTarget, stages_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stages_of
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import AfterUncordon, Hook
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, Worker

@@ -7,7 +7,7 @@ from kubectl_upgrade.engine.remote.inspect import inspect
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.maintenance.renewal import Renewal

@@ -23,7 +23,7 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.targets import NodeTarget, Target, WholeCluster, machine
 

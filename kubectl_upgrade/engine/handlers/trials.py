@@ -14,7 +14,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import events_of
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.software.binaries import Trial
 from kubectl_upgrade.steps.targets import WholeCluster, machine
 from kubectl_upgrade.world import Json

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.package_families import BINARY, FAMILIES
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import targets_of
+from kubectl_upgrade.planfile.stages.targets import targets_of
 from kubectl_upgrade.rules import etcd_repository, is_worker_image, needed_images
 from kubectl_upgrade.steps.base import Action, Step
 from kubectl_upgrade.steps.components.etcd import PullEtcd

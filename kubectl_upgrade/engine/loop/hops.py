@@ -18,7 +18,7 @@ from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.planfile.ids import TargetId
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import stage_targets, targets_of
+from kubectl_upgrade.planfile.stages.targets import stage_targets, targets_of
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.text.formatting import some_of
 

@@ -13,9 +13,9 @@ from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
-from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.overlap import overlapped_step
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import Target
 
 

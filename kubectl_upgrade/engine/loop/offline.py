@@ -16,7 +16,7 @@ from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.run.read_proof import without_proof
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.steps.targets import machine
 
 

@@ -10,7 +10,7 @@ from kubectl_upgrade.engine.gates.health_gate import observe_health
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.workloads.replicas import instance

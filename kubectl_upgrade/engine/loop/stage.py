@@ -23,7 +23,7 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import LockedError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, nodes_at_once
+from kubectl_upgrade.planfile.stages.targets import StageTarget, nodes_at_once
 from kubectl_upgrade.steps.targets import Target, WholeCluster, Worker
 
 

@@ -22,7 +22,7 @@ from kubectl_upgrade.engine.loop.worker_queue import Turn
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import LockedError, NodeSkippedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.run import journal_event
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import Worker
 
 

@@ -27,8 +27,8 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.node_records import NOTHING_RAN
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.planfile.restart_steps import steps_of_restart
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.restart_steps import steps_of_restart
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import NodeTarget, WholeCluster, Worker, machine
 
 

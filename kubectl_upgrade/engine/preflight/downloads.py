@@ -4,7 +4,7 @@ from kubectl_upgrade.engine.handlers.uploads import downloads_of
 from kubectl_upgrade.model.errors import PlanError, UpgradeError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.download_index import VerifiedDownloads
-from kubectl_upgrade.planfile.drift import Drifts
+from kubectl_upgrade.planfile.drift.detect import Drifts
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
 from kubectl_upgrade.steps.software.uploads import UploadFiles

@@ -36,12 +36,12 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.plan.inventory import PoolNode
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.drift import Drifts, drift_of
-from kubectl_upgrade.planfile.expected import Progress, changed_in_turn
-from kubectl_upgrade.planfile.kubelet_restarts import drained_within_minor
-from kubectl_upgrade.planfile.node_versions import NodeVersions, node_versions, planned_versions
+from kubectl_upgrade.planfile.drift.detect import Drifts, drift_of
+from kubectl_upgrade.planfile.drift.expected import Progress, changed_in_turn
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.kubelet_restarts import drained_within_minor
+from kubectl_upgrade.planfile.stages.targets import stage_targets
+from kubectl_upgrade.planfile.summary.node_versions import NodeVersions, node_versions, planned_versions
 from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep

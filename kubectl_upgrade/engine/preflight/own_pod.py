@@ -7,7 +7,7 @@ from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import node_targets, stage_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets, stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.traits import is_a, restarts_machine
 from kubectl_upgrade.world import Json, World

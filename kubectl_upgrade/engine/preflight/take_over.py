@@ -16,7 +16,7 @@ from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import TYPED_RUN_ID
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.steps.targets import Worker, machine
 from kubectl_upgrade.world import World
 

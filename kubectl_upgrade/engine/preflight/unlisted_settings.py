@@ -9,7 +9,7 @@ from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.older_formats.findings import regenerated_fields
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stage_targets
+from kubectl_upgrade.planfile.stages.targets import stage_targets
 from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings, KubeadmApply, KubeadmUpgrade
 from kubectl_upgrade.steps.components.kubelet import PrepareKubelet

@@ -28,7 +28,7 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import Fence, Machine, World

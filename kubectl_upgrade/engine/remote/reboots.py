@@ -12,7 +12,7 @@ from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, PreflightError
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.targets import NodeTarget, Worker, machine
 from kubectl_upgrade.world import World

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.names import CORDON_ANNOTATION, RECORD_ANNOTATION, RU
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets, stages_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stage_targets, stages_of
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.targets import WholeCluster
 

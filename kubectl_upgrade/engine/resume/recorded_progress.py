@@ -10,9 +10,9 @@ from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Maybe
-from kubectl_upgrade.planfile.overlap import overlapped_step
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import StageTarget, stage_targets
+from kubectl_upgrade.planfile.stages.overlap import overlapped_step
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stage_targets
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.run_label import UnmarkNode
 from kubectl_upgrade.steps.targets import Managed, Worker

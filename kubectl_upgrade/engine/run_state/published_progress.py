@@ -7,7 +7,7 @@ from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import AccessError, LockedError
-from kubectl_upgrade.planfile.targets import last_changes
+from kubectl_upgrade.planfile.stages.targets import last_changes
 
 
 @dataclass(slots=True)

@@ -28,7 +28,7 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PARALLEL
-from kubectl_upgrade.planfile.targets import StageTarget
+from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.targets import WholeCluster, machine
 from kubectl_upgrade.steps.try_pod import TakePodBaseline
 from kubectl_upgrade.text.formatting import several

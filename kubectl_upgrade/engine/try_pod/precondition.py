@@ -18,7 +18,7 @@ from kubectl_upgrade.model.errors import ApiError, PreflightError, StepError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.plan import PARALLEL, Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import StageTarget, stages_of, targets_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stages_of, targets_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.steps.try_pod import TakePodBaseline

@@ -20,7 +20,7 @@ from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.planfile.targets import node_targets
+from kubectl_upgrade.planfile.stages.targets import node_targets
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.text.formatting import visible

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from kubectl_upgrade.documents.problem import Problem, Where
 from kubectl_upgrade.model.cluster.etcd import etcd_version
-from kubectl_upgrade.planfile.expected import etcd_before_hop
+from kubectl_upgrade.planfile.drift.expected import etcd_before_hop
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd

@@ -8,7 +8,7 @@ from kubectl_upgrade.documents.problem import Where
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
-from kubectl_upgrade.planfile.targets import rolled_out, targets_of_hop
+from kubectl_upgrade.planfile.stages.targets import rolled_out, targets_of_hop
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import Trait, installs_kubelet

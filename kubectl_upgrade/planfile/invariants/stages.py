@@ -6,8 +6,8 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.plan.window import zone_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import PoolTargets
-from kubectl_upgrade.planfile.sequences import sequence_of, window_seconds_needed
-from kubectl_upgrade.planfile.targets import MANAGED
+from kubectl_upgrade.planfile.stages.sequences import sequence_of, window_seconds_needed
+from kubectl_upgrade.planfile.stages.targets import MANAGED
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Pinned, Step
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import date
 
-from kubectl_upgrade.planfile.edits import find_edits
+from kubectl_upgrade.planfile.edits.detect import find_edits
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.edits import edit_warnings

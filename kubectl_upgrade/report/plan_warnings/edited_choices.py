@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from kubectl_upgrade.documents.codec import encode, fields_of
-from kubectl_upgrade.planfile.edits import stages_by_part
+from kubectl_upgrade.planfile.edits.detect import stages_by_part
+from kubectl_upgrade.planfile.edits.trailer import OPTIONS
 from kubectl_upgrade.planfile.plan import After, Plan, Stage
-from kubectl_upgrade.planfile.targets import stages_of
-from kubectl_upgrade.planfile.trailer import OPTIONS
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.report.changes import Change, changes_in_stage, in_words
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.harmless import is_harmless

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Mapping
 
-from kubectl_upgrade.planfile.edits import Edit, EditedEntry
+from kubectl_upgrade.planfile.edits.detect import Edit, EditedEntry
+from kubectl_upgrade.planfile.edits.trailer import COPIED, Original
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.trailer import COPIED, Original
 from kubectl_upgrade.report.changes import in_words
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.text.formatting import some_of

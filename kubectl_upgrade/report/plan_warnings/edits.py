@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterator
 
-from kubectl_upgrade.planfile.edits import Edit, Edits
+from kubectl_upgrade.planfile.edits.detect import Edit, Edits
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices

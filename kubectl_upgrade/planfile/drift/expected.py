@@ -9,7 +9,7 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.targets import StageTarget, stages_of
+from kubectl_upgrade.planfile.stages.targets import StageTarget, stages_of
 from kubectl_upgrade.rules import etcd_after
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.rollback import RestoreObjects

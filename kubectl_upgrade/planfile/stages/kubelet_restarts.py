@@ -7,7 +7,7 @@ from kubectl_upgrade.model.cluster.kept_pods import KubeletRestart, KubeletResta
 from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.traits import restarts_kubelet

@@ -10,9 +10,9 @@ from typing import Any, Literal, NamedTuple
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml import yaml_text
 from kubectl_upgrade.older_formats.checksums import current_checksums, recorded_checksums
-from kubectl_upgrade.planfile.checksums import checksum, entries_of
+from kubectl_upgrade.planfile.edits.checksums import checksum, entries_of
+from kubectl_upgrade.planfile.edits.trailer import COPIED, Original, facts_of, read_original
 from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.trailer import COPIED, Original, facts_of, read_original
 from kubectl_upgrade.text.formatting import some_of
 
 type How = Literal["added", "removed", "changed", "reordered"]

@@ -14,16 +14,16 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, ReplacedObjects, 
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planfile.expected import (
+from kubectl_upgrade.planfile.drift.expected import (
     Expected,
     Progress,
     changed_in_turn,
     expected_state,
     objects_restored,
 )
+from kubectl_upgrade.planfile.drift.skipped_targets import Skipped, managed_skipped, skipped_workers
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.skipped_targets import Skipped, managed_skipped, skipped_workers
 
 # these versions come from mirror pods in the API, which lag a few seconds behind the node
 _COMPONENTS = ("apiserver", "controllerManager", "scheduler")

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
-from kubectl_upgrade.planfile.targets import nodes_at_once, stages_of
+from kubectl_upgrade.planfile.stages.targets import nodes_at_once, stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Target, Worker
 from kubectl_upgrade.text.formatting import duration, several, some_of

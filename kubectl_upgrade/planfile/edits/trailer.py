@@ -14,7 +14,7 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.documents.yaml import DocumentError, read_yaml
 from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.model.plan.types import Pattern
-from kubectl_upgrade.planfile.checksums import checksum, entries_of
+from kubectl_upgrade.planfile.edits.checksums import checksum, entries_of
 from kubectl_upgrade.planfile.plan import Plan
 
 _HEADING = "# Compressed copy and checksums of the generated plan. `show` uses them to list your edits:"

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.effects import NODE, Effect, Site
 from kubectl_upgrade.steps.targets import Managed, Target, WholeCluster

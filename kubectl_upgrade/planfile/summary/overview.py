@@ -8,8 +8,14 @@ from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planfile.pool_overview import drain_timeouts, pool_rows, window_row
-from kubectl_upgrade.planfile.targets import left_behind, node_targets, stages_of, targets_of_hop, upgraded_undrained
+from kubectl_upgrade.planfile.stages.targets import (
+    left_behind,
+    node_targets,
+    stages_of,
+    targets_of_hop,
+    upgraded_undrained,
+)
+from kubectl_upgrade.planfile.summary.pool_overview import drain_timeouts, pool_rows, window_row
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.etcd import BackupEtcd

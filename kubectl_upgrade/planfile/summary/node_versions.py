@@ -8,7 +8,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.targets import rolled_out, stages_of
+from kubectl_upgrade.planfile.stages.targets import rolled_out, stages_of
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 
 # a component → its name in the `changes` of a step

@@ -1,0 +1,1 @@
+"""Compares a cluster with the facts that its plan pins."""

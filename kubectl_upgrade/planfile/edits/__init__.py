@@ -1,0 +1,1 @@
+"""Records a plan as it was generated, and finds what was edited since."""

@@ -1,0 +1,1 @@
+"""What follows from a plan's stages: their targets, effects and restarts."""

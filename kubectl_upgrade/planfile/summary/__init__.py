@@ -1,0 +1,1 @@
+"""Summarizes a plan, for the top of its file and for its review."""
