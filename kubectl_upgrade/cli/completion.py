@@ -123,7 +123,7 @@ def explain_topics() -> list[tuple[str, str]]:
     """What `explain` can explain."""
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.cli.manual import titles
-    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.planner.order.stage_purposes import STAGES
     from kubectl_upgrade.steps import STEPS
 
     return [

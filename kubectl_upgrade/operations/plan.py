@@ -39,9 +39,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.planned_restarts import MakePlan, with_planned_restarts
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planner.backups import backups_of, choose_backups, target_of, with_objects
 from kubectl_upgrade.planner.check_context import context_of_options
-from kubectl_upgrade.planner.choose_etcd import etcd_candidates, etcd_images
 from kubectl_upgrade.planner.choose_target import (
     choose_stops,
     choose_target,
@@ -49,14 +47,16 @@ from kubectl_upgrade.planner.choose_target import (
     offers_of,
     require_supported,
 )
-from kubectl_upgrade.planner.containerd import with_containerd_release
-from kubectl_upgrade.planner.downloaded_offers import with_downloaded_images, with_downloaded_packages
 from kubectl_upgrade.planner.inventory import leader_first
-from kubectl_upgrade.planner.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.make_plan import is_reachable, make_plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.order.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.recordable import require_recordable
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
+from kubectl_upgrade.planner.selection.backups import backups_of, choose_backups, target_of, with_objects
+from kubectl_upgrade.planner.selection.containerd import with_containerd_release
+from kubectl_upgrade.planner.selection.downloaded_offers import with_downloaded_images, with_downloaded_packages
+from kubectl_upgrade.planner.selection.etcd import etcd_candidates, etcd_images
 from kubectl_upgrade.rules import needed_images, rules_between
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.text.formatting import several

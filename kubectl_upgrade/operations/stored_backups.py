@@ -19,7 +19,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.operations.standalone_actions import open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.planner.backups import needed_backups, version_after, version_before
+from kubectl_upgrade.planner.selection.backups import needed_backups, version_after, version_before
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Machine, World
 

@@ -12,13 +12,13 @@ from kubectl_upgrade.planfile.findings import equal_ones_together
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PlanCluster, PoolSelector, PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
 from kubectl_upgrade.planner.applications import outages_of, with_applications
-from kubectl_upgrade.planner.base_order import BaseOrder
-from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.passes import PassInputs, complete_plan
-from kubectl_upgrade.planner.repository_key import line_of_refreshed_key
-from kubectl_upgrade.planner.undrained import scoped_waivers, undrained_nodes
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.order.base import BaseOrder
+from kubectl_upgrade.planner.passes.repository_key import line_of_refreshed_key
+from kubectl_upgrade.planner.passes.sequence import PassInputs, complete_plan
+from kubectl_upgrade.planner.pools.label_pools import label_pool_of
+from kubectl_upgrade.planner.pools.undrained import scoped_waivers, undrained_nodes
+from kubectl_upgrade.planner.pools.workers import left_out_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.text.formatting import natural_sort_key, visible
 

@@ -17,15 +17,15 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.kubelet_restarts import drained_within_minor, kubelet_restarts
 from kubectl_upgrade.planfile.stages.targets import stage_targets, stages_of, upgraded_undrained
-from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
 from kubectl_upgrade.planner.default_plan import leaves_control_planes
-from kubectl_upgrade.planner.dropped_gates import missed_gates
-from kubectl_upgrade.planner.finished_control_planes import control_planes_are_done
-from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.make_plan import starting_version
 from kubectl_upgrade.planner.options import Options, drain_cap_seconds
-from kubectl_upgrade.planner.undrained import undrained_nodes
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.pools.label_pools import limits_of, members_of
+from kubectl_upgrade.planner.pools.undrained import undrained_nodes
+from kubectl_upgrade.planner.pools.workers import left_out_of
+from kubectl_upgrade.planner.selection.dropped_gates import missed_gates
+from kubectl_upgrade.planner.selection.etcd import choose_etcd_tags
+from kubectl_upgrade.planner.selection.finished_control_planes import control_planes_are_done
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.components.kubeadm import KubeadmApply

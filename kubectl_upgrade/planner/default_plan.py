@@ -17,17 +17,17 @@ from kubectl_upgrade.model.plan.inventory import are_upgraded
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
-from kubectl_upgrade.planner.base_order import BaseOrder
-from kubectl_upgrade.planner.hops import hops_of
 from kubectl_upgrade.planner.inventory import ManagedEntries
-from kubectl_upgrade.planner.label_pools import WORKERS
-from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
 from kubectl_upgrade.planner.options import LabelPool, Maintenance, Options, PoolLimits, PoolOptions
-from kubectl_upgrade.planner.order import Order
-from kubectl_upgrade.planner.passes import PassInputs, complete_plan
-from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder
+from kubectl_upgrade.planner.order.base import BaseOrder
+from kubectl_upgrade.planner.order.hops import hops_of
+from kubectl_upgrade.planner.order.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
+from kubectl_upgrade.planner.order.renewal import Renewal, RenewalOrder
+from kubectl_upgrade.planner.order.upgrade import Order
+from kubectl_upgrade.planner.passes.sequence import PassInputs, complete_plan
+from kubectl_upgrade.planner.passes.try_pod import tests_control_planes
+from kubectl_upgrade.planner.pools.label_pools import WORKERS
 from kubectl_upgrade.planner.rollback import RollbackOrder
-from kubectl_upgrade.planner.try_pod import tests_control_planes
 from kubectl_upgrade.rules import images_with, rules_between
 from kubectl_upgrade.steps.components.control_plane import (
     PrepareControlPlane,

@@ -17,8 +17,8 @@ from kubectl_upgrade.model.plan.inventory import ComponentVersions, ControlPlane
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.planner.label_pools import members_of
 from kubectl_upgrade.planner.options import LabelPool
+from kubectl_upgrade.planner.pools.label_pools import members_of
 from kubectl_upgrade.text.formatting import natural_sort_key
 
 type _Groups = dict[tuple[Version, Version, Version, str, str, bool, bool], list[NodeObject]]

@@ -15,12 +15,6 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planner.assembly import Basis, assemble_plan, is_waived, order_of
-from kubectl_upgrade.planner.base_order import BaseOrder
-from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags
-from kubectl_upgrade.planner.containerd import needs_nothing
-from kubectl_upgrade.planner.dropped_gates import GivenGates
-from kubectl_upgrade.planner.finished_control_planes import control_planes_are_done
-from kubectl_upgrade.planner.hops import hops_of, require_two_steps, unchosen_minors, way_to
 from kubectl_upgrade.planner.inventory import (
     ManagedEntries,
     component_version,
@@ -29,12 +23,23 @@ from kubectl_upgrade.planner.inventory import (
     managed_of,
     pools_of,
 )
-from kubectl_upgrade.planner.maintenance import MaintenanceOrder, drains_every_node, with_maintenance, workers_with_etcd
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.order import Order
-from kubectl_upgrade.planner.renewal import Renewal, RenewalOrder, renewal_of
-from kubectl_upgrade.planner.restart_drains import with_restart_drains
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.order.base import BaseOrder
+from kubectl_upgrade.planner.order.hops import hops_of, require_two_steps, unchosen_minors, way_to
+from kubectl_upgrade.planner.order.maintenance import (
+    MaintenanceOrder,
+    drains_every_node,
+    with_maintenance,
+    workers_with_etcd,
+)
+from kubectl_upgrade.planner.order.renewal import Renewal, RenewalOrder, renewal_of
+from kubectl_upgrade.planner.order.restart_drains import with_restart_drains
+from kubectl_upgrade.planner.order.upgrade import Order
+from kubectl_upgrade.planner.pools.workers import left_out_of
+from kubectl_upgrade.planner.selection.containerd import needs_nothing
+from kubectl_upgrade.planner.selection.dropped_gates import GivenGates
+from kubectl_upgrade.planner.selection.etcd import choose_etcd_tags
+from kubectl_upgrade.planner.selection.finished_control_planes import control_planes_are_done
 from kubectl_upgrade.rules.replacements import needed_replacements
 
 # If one of these checks blocks, the target is unreachable and the plan has no hops.

@@ -17,12 +17,12 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.assembly import Basis, assemble_plan, order_of
-from kubectl_upgrade.planner.backups import target_of, with_objects
-from kubectl_upgrade.planner.base_order import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.restart_drains import with_restart_drains
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.order.base import BaseOrder, only_if, with_node_marks
+from kubectl_upgrade.planner.order.restart_drains import with_restart_drains
+from kubectl_upgrade.planner.pools.workers import left_out_of
+from kubectl_upgrade.planner.selection.backups import target_of, with_objects
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane

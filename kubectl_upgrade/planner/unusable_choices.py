@@ -12,8 +12,8 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.plan.window import DAY_SECONDS, Window, since_midnight
 from kubectl_upgrade.planfile.plan import MAX_STAGES, Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.stages.sequences import sequence_of, window_seconds_needed
-from kubectl_upgrade.planner.label_pools import label_pool_of
 from kubectl_upgrade.planner.options import LabelPool
+from kubectl_upgrade.planner.pools.label_pools import label_pool_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.text.formatting import duration, several
 

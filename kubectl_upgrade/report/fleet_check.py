@@ -11,7 +11,7 @@ from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.plan import CheckedUpgrade
-from kubectl_upgrade.planner.backups import backups_of
+from kubectl_upgrade.planner.selection.backups import backups_of
 from kubectl_upgrade.rules import known_minors, rules_for
 from kubectl_upgrade.text.formatting import natural_sort_key, visible
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from kubectl_upgrade.checks.grouping import of_any_node
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planner.base_order import add_ons_seconds, at_once
 from kubectl_upgrade.planner.default_plan import node_count
+from kubectl_upgrade.planner.order.base import add_ons_seconds, at_once
 from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of

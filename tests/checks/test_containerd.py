@@ -8,8 +8,8 @@ from kubectl_upgrade.checks.base import Level
 from kubectl_upgrade.checks.nodes.cgroup_advice import cgroup_advice
 from kubectl_upgrade.model.host.containerd import Containerd, ContainerdRelease, RemovedSetting
 from kubectl_upgrade.model.host.system import CgroupV1
-from kubectl_upgrade.planner.containerd import with_containerd_release
 from kubectl_upgrade.planner.options import Maintenance, Options
+from kubectl_upgrade.planner.selection.containerd import with_containerd_release
 from tests.support import golden
 from tests.support.checks import findings_of, with_host
 from tests.support.sample_facts import sample_facts

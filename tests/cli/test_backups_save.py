@@ -17,7 +17,7 @@ from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.save_backup import OnDemandBackup
 from kubectl_upgrade.operations.stored_backups import find_backups
-from kubectl_upgrade.planner.backups import choose_backups
+from kubectl_upgrade.planner.selection.backups import choose_backups
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -13,7 +13,7 @@ from kubectl_upgrade.cli.commands.explain import explain, values
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.stages.targets import stage_targets
-from kubectl_upgrade.planner.stages import STAGES
+from kubectl_upgrade.planner.order.stage_purposes import STAGES
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.targets import WholeCluster, Worker
 from kubectl_upgrade.steps.traits import actions_run

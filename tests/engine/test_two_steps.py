@@ -16,8 +16,8 @@ from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.planner.hops import require_two_steps
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.order.hops import require_two_steps
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder

@@ -109,7 +109,11 @@ def test_no_rule_selects_reboots_by_the_class_of_one_step():
     """RebootNode is named only where it is defined, added to a plan, or suggested as a fix."""
     package = FILE.parents[1] / "kubectl_upgrade"
     naming = {str(path.relative_to(package)) for path in package.rglob("*.py") if b"RebootNode" in path.read_bytes()}
-    assert naming == {"steps/maintenance/operating_system.py", "planner/maintenance.py", "planfile/invariants/pairs.py"}
+    assert naming == {
+        "steps/maintenance/operating_system.py",
+        "planner/order/maintenance.py",
+        "planfile/invariants/pairs.py",
+    }
 
 
 def test_a_step_cannot_omit_what_it_changes():

@@ -8,7 +8,7 @@ from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import ImageSeen
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planner.choose_etcd import choose_etcd_tags, etcd_candidates, etcd_images
+from kubectl_upgrade.planner.selection.etcd import choose_etcd_tags, etcd_candidates, etcd_images
 from tests.support import golden
 from tests.support.checks import findings_of, with_etcd, with_host
 from tests.support.sample_facts import sample_facts

@@ -15,9 +15,9 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import left_behind, targets_of
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.planner.hops import way_to
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.planner.order.hops import way_to
 from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
 from kubectl_upgrade.steps.components.kubelet import CleanKubeletFlags
 from kubectl_upgrade.steps.draining.drain import DrainNode

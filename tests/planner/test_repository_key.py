@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.planner.repository_key import with_key_refresh
+from kubectl_upgrade.planner.passes.repository_key import with_key_refresh
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.checks import TARGET

@@ -12,7 +12,7 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import After, Plan, PoolTargets
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, PoolOptions, Selection
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.pools.workers import left_out_of
 from tests.support import golden
 from tests.support.sample_facts import sample_facts
 

@@ -40,7 +40,7 @@ def explain(
     It also explains warnings, fields and terms, and prints pages of the manual. Does not contact the cluster.
     """
     from kubectl_upgrade.checks import CHECKS
-    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.planner.order.stage_purposes import STAGES
     from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
     from kubectl_upgrade.steps import STEPS
 
@@ -99,7 +99,7 @@ def _terms(meanings: Sequence[Term]) -> Iterator[str]:
 def _entries() -> Iterator[dict[str, object]]:
     """All checks, steps and stages, for json and yaml."""
     from kubectl_upgrade.checks import CHECKS
-    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.planner.order.stage_purposes import STAGES
     from kubectl_upgrade.steps import STEPS
 
     for name, check in CHECKS.items():
@@ -113,7 +113,7 @@ def _entries() -> Iterator[dict[str, object]]:
 def _list() -> Iterator[str]:
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.checks.topics import checks_by_topic
-    from kubectl_upgrade.planner.stages import STAGES
+    from kubectl_upgrade.planner.order.stage_purposes import STAGES
     from kubectl_upgrade.steps import CURRENT_STEPS
 
     width = max(map(len, (*CHECKS, *CURRENT_STEPS, *STAGES, *manual.titles())))

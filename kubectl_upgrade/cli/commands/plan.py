@@ -86,7 +86,7 @@ def plan(
         from kubectl_upgrade.checks import blockers
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
-        from kubectl_upgrade.planner.undrained import no_drain_offer
+        from kubectl_upgrade.planner.pools.undrained import no_drain_offer
         from kubectl_upgrade.report.estimate import estimate_beside_review
 
         print_choices(checked)

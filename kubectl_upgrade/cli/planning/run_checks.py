@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 def print_choices(checked: CheckedUpgrade) -> None:
     """Print why the versions were chosen, and which workers the pools of a policy have."""
-    from kubectl_upgrade.planner.label_pools import describe_members, members_of
+    from kubectl_upgrade.planner.pools.label_pools import describe_members, members_of
 
     for line in checked.why:
         notify(line)

@@ -8,9 +8,9 @@ from kubectl_upgrade.cli.policy.document import Limits, Policy, PolicyPool
 from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem, Where, quote_value
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.planner.label_pools import OTHER_WORKERS, WORKERS
-from kubectl_upgrade.planner.selectors import SELECTOR_FIX, selector_test
-from kubectl_upgrade.planner.stages import STAGES
+from kubectl_upgrade.planner.order.stage_purposes import STAGES
+from kubectl_upgrade.planner.pools.label_pools import OTHER_WORKERS, WORKERS
+from kubectl_upgrade.planner.pools.selectors import SELECTOR_FIX, selector_test
 from kubectl_upgrade.steps import STEPS
 
 DURATIONS = ("soak", "drain_timeout", "drain_limit")

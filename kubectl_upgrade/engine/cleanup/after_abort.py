@@ -21,8 +21,8 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planner.backups import backups_of, choose_backups
 from kubectl_upgrade.planner.plan_again import plan_again
+from kubectl_upgrade.planner.selection.backups import backups_of, choose_backups
 from kubectl_upgrade.steps.targets import NodeTarget, machine
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 from kubectl_upgrade.world import World

@@ -1,4 +1,4 @@
-"""Applies the maintenance window to the control planes. Stages of pools get it in workers.py."""
+"""Applies the maintenance window to the control planes. Stages of pools get it in planner/pools/workers.py."""
 
 from collections.abc import Sequence
 from dataclasses import replace

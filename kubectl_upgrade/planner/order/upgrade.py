@@ -7,8 +7,8 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, kubelets_of
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import BaseOrder, only_if, with_node_marks
-from kubectl_upgrade.planner.dropped_gates import GivenGates
+from kubectl_upgrade.planner.order.base import BaseOrder, only_if, with_node_marks
+from kubectl_upgrade.planner.selection.dropped_gates import GivenGates
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import (
     KubeadmPreflight,

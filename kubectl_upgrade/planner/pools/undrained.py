@@ -13,9 +13,9 @@ from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Waiver
-from kubectl_upgrade.planner.label_pools import limits_of, members_of
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.pools.label_pools import limits_of, members_of
+from kubectl_upgrade.planner.pools.workers import left_out_of
 
 # check → its result if a drain cannot finish, or takes a workload down
 _DRAIN_PROBLEMS = {

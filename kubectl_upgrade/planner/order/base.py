@@ -15,9 +15,9 @@ from kubectl_upgrade.model.cluster.nodes import needs_drain
 from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, PoolNode, kubelets_of
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import PARALLEL, PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.label_pools import limits_of
 from kubectl_upgrade.planner.options import LabelPool, PoolOptions, drain_cap_seconds
-from kubectl_upgrade.planner.workers import pool_stages
+from kubectl_upgrade.planner.pools.label_pools import limits_of
+from kubectl_upgrade.planner.pools.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings

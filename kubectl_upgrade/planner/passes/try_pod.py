@@ -7,7 +7,7 @@ that a node is not blamed for what has never worked.
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import on_all_nodes
+from kubectl_upgrade.planner.order.base import on_all_nodes
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 from kubectl_upgrade.steps.maintenance.renewal import RenewCertificates

@@ -7,7 +7,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.planner.options import LabelPool, PoolLimits
-from kubectl_upgrade.planner.selectors import selector_test
+from kubectl_upgrade.planner.pools.selectors import selector_test
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 # the pool of the workers that match no selector, and its name if the user has given the first to another pool

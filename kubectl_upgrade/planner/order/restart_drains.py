@@ -7,7 +7,7 @@ from itertools import groupby
 from kubectl_upgrade.model.plan.inventory import Pool
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.planfile.stages.kubelet_restarts import restarts_under_pods
-from kubectl_upgrade.planner.base_order import BaseOrder
+from kubectl_upgrade.planner.order.base import BaseOrder
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.forecast import ForecastDrains

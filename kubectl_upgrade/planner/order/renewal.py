@@ -16,8 +16,8 @@ from kubectl_upgrade.model.host.configuration import Difference
 from kubectl_upgrade.model.plan.inventory import ControlPlane, NewManifests, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import BaseOrder, at_once, only_if, with_node_marks
-from kubectl_upgrade.planner.workers import pool_stages
+from kubectl_upgrade.planner.order.base import BaseOrder, at_once, only_if, with_node_marks
+from kubectl_upgrade.planner.pools.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, RenewCertificates

@@ -9,7 +9,7 @@ from kubectl_upgrade.model.host.containerd import Containerd, ContainerdRelease,
 from kubectl_upgrade.model.host.system import Reboot
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.planner.workers import left_out_of
+from kubectl_upgrade.planner.pools.workers import left_out_of
 
 
 def with_containerd_release(options: Options, facts: Facts) -> Options:

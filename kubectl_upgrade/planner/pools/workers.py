@@ -8,7 +8,7 @@ from kubectl_upgrade.model.plan.inventory import Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import After, PoolTargets, Stage, planned_steps
 from kubectl_upgrade.planner.options import PoolOptions, Selection
-from kubectl_upgrade.planner.selectors import SELECTOR_FIX, NodeTest, selector_test
+from kubectl_upgrade.planner.pools.selectors import SELECTOR_FIX, NodeTest, selector_test
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubelet import PrepareKubelet
 from kubectl_upgrade.steps.draining.drain import DrainNode

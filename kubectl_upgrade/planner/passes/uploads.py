@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.plan import Hop, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import on_all_nodes
+from kubectl_upgrade.planner.order.base import on_all_nodes
 from kubectl_upgrade.steps.software.uploads import UploadFiles
 
 

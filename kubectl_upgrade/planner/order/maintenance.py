@@ -10,9 +10,9 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, PlannedStep, PoolTargets, Stage, planned_steps
-from kubectl_upgrade.planner.base_order import BaseOrder, on_all_nodes, with_node_marks
 from kubectl_upgrade.planner.inventory import component_version
 from kubectl_upgrade.planner.options import Maintenance
+from kubectl_upgrade.planner.order.base import BaseOrder, on_all_nodes, with_node_marks
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.maintenance.containerd import (

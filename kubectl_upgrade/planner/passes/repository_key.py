@@ -6,7 +6,7 @@ from kubectl_upgrade.checks.base import systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.planfile.plan import Hop, planned_steps
-from kubectl_upgrade.planner.base_order import on_all_nodes
+from kubectl_upgrade.planner.order.base import on_all_nodes
 from kubectl_upgrade.steps.maintenance.operating_system import FetchUpdates
 from kubectl_upgrade.steps.software.binaries import FetchPackages
 from kubectl_upgrade.steps.software.repository_key import RefreshRepositoryKey

@@ -17,7 +17,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop
 from kubectl_upgrade.planner.inventory import ManagedEntries, component_version
-from kubectl_upgrade.planner.order import Order
+from kubectl_upgrade.planner.order.upgrade import Order
 from kubectl_upgrade.rules import missed_conversions
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
 

@@ -6,14 +6,14 @@ from dataclasses import dataclass, field, replace
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.stages.targets import targets_of_hop
-from kubectl_upgrade.planner.clean_up import with_clean_up
-from kubectl_upgrade.planner.connection_hold import with_connection_hold
-from kubectl_upgrade.planner.hooks import with_hooks
-from kubectl_upgrade.planner.repository_key import with_key_refresh
-from kubectl_upgrade.planner.staged_control_planes import with_staged_control_planes
-from kubectl_upgrade.planner.try_pod import with_pod_test
-from kubectl_upgrade.planner.uploads import with_uploads
-from kubectl_upgrade.planner.windows import with_window
+from kubectl_upgrade.planner.passes.clean_up import with_clean_up
+from kubectl_upgrade.planner.passes.connection_hold import with_connection_hold
+from kubectl_upgrade.planner.passes.hooks import with_hooks
+from kubectl_upgrade.planner.passes.repository_key import with_key_refresh
+from kubectl_upgrade.planner.passes.staged_control_planes import with_staged_control_planes
+from kubectl_upgrade.planner.passes.try_pod import with_pod_test
+from kubectl_upgrade.planner.passes.uploads import with_uploads
+from kubectl_upgrade.planner.passes.windows import with_window
 from kubectl_upgrade.steps.targets import Worker
 
 

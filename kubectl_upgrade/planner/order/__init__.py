@@ -1,0 +1,1 @@
+"""The order of hops, stages and steps in upgrades and in maintenance."""

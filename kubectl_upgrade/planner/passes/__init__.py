@@ -1,0 +1,1 @@
+"""Passes that each add one feature to the stages of a plan. `sequence.py` runs them."""
