@@ -9,7 +9,6 @@ from contextlib import suppress
 from dataclasses import replace
 
 from kubectl_upgrade.checks.drains.undrained import pod_readmission
-from kubectl_upgrade.engine.availability import measure_availability
 from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, result_of
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.cleanup.abort import finish_ending
@@ -17,8 +16,6 @@ from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, r
 from kubectl_upgrade.engine.cleanup.unavailable_webhook import add_webhook_advice
 from kubectl_upgrade.engine.cleanup.undo import release_skipped_rollouts
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import note_drained
-from kubectl_upgrade.engine.disk_pressure import watch_disk_pressure
-from kubectl_upgrade.engine.gates.downtime import look_at_outages
 from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
@@ -26,6 +23,9 @@ from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight, require_not_ended_elsewhere
 from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_workers_missing_from_journal
+from kubectl_upgrade.engine.result.availability import measure_availability
+from kubectl_upgrade.engine.result.disk_pressure import watch_disk_pressure
+from kubectl_upgrade.engine.result.downtime import look_at_outages
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from math import inf
 
-from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.baseline import baseline_store
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.run.downtime import Span

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from math import ceil
 
-from kubectl_upgrade.engine.gates.observation import observation_seconds
+from kubectl_upgrade.engine.health.final_observation import observation_seconds
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import PARALLEL, Plan, PlannedStep, PoolTargets, Stage
 from kubectl_upgrade.steps import STEPS

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from kubectl_upgrade.engine.availability import Probe
+from kubectl_upgrade.engine.result.availability import Probe
 from kubectl_upgrade.engine.run_state.events import ApiAsked, Note
 from kubectl_upgrade.engine.run_state.history import History, JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measurements

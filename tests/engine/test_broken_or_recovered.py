@@ -7,7 +7,7 @@ from base64 import b64encode
 
 import pytest
 
-from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot, unpack
+from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot, unpack
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.report.workloads import workload_sections
 from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot, shorten_snapshot
+from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot, shorten_snapshot
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.report.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of

@@ -12,7 +12,7 @@ from bench.api_load import cluster_of_teams
 from kubectl_upgrade.cli.commands import status
 from kubectl_upgrade.cli.terminal.output import error_lines
 from kubectl_upgrade.cli.terminal.summary import result_lines
-from kubectl_upgrade.engine.gates.outage_store import decode_outages, encode_outages
+from kubectl_upgrade.engine.baseline.outage_store import decode_outages, encode_outages
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.run.downtime import Downtime

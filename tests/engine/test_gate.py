@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.gates.capacity import wait_for_capacity
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.gates.drain_gate import DrainTimes, is_drained
 from kubectl_upgrade.engine.gates.gate import may_prepare_ahead, pass_gate
-from kubectl_upgrade.engine.gates.health_gate import HealthGate
+from kubectl_upgrade.engine.health.health_gate import HealthGate
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.events import Event, Note
 from kubectl_upgrade.engine.run_state.history import History

@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 
+from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.engine.campaigns.campaign_results import MAX_LISTED
-from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault

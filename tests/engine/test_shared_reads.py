@@ -4,8 +4,8 @@ from functools import cache
 from types import SimpleNamespace
 
 from bench.api_load import cluster_of_teams
-from kubectl_upgrade.engine.gates.record_node import _pods_of
-from kubectl_upgrade.engine.gates.shared_reads import SharedReads, shared_reads
+from kubectl_upgrade.engine.health.record_node import _pods_of
+from kubectl_upgrade.engine.health.shared_reads import SharedReads, shared_reads
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kubectl_upgrade.engine.gates.baseline_store import decode_baseline, encode_baseline
+from kubectl_upgrade.engine.baseline.baseline_store import decode_baseline, encode_baseline
 from kubectl_upgrade.facts.shapes import ReplicaShape
 from kubectl_upgrade.workloads.excuses.scope import Scope
 from kubectl_upgrade.workloads.health import ENDPOINT, Baseline, BaselineEntry, Health, Owner, Replica, Workload

@@ -7,9 +7,9 @@ mutmut would need whole runs for most of the other code in these files, which is
 import sys
 
 from bench.figures import print_error, print_figure
-from kubectl_upgrade.engine.gates import record_node
-from kubectl_upgrade.engine.gates.shared_reads import SharedReads
 from kubectl_upgrade.engine.handlers import uploads
+from kubectl_upgrade.engine.health import record_node
+from kubectl_upgrade.engine.health.shared_reads import SharedReads
 from kubectl_upgrade.engine.remote import member_health
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.operations import status

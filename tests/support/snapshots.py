@@ -2,7 +2,7 @@
 
 import asyncio
 
-from kubectl_upgrade.engine.gates.snapshot_store import decode_snapshot, encode_snapshot
+from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.snapshots.comparison import compare

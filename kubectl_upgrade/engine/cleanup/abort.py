@@ -23,14 +23,14 @@ from kubectl_upgrade.engine.cleanup.undo import (
     undo_pin,
 )
 from kubectl_upgrade.engine.cleanup.unfinished_replacement import end_replacement
-from kubectl_upgrade.engine.gates.result import ensure_comparison
-from kubectl_upgrade.engine.gates.unplanned_workers import record_unplanned_workers
 from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.preflight.permissions import require_permissions
 from kubectl_upgrade.engine.preflight.take_over import find_run, require_plan_of_journal, require_plan_of_lock
 from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_run
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_marked_nodes, fence_node, run_record
 from kubectl_upgrade.engine.remote.stop_requests import end_trial, is_running_trial
+from kubectl_upgrade.engine.result.compare import ensure_comparison
+from kubectl_upgrade.engine.result.unplanned_workers import record_unplanned_workers
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.history import History

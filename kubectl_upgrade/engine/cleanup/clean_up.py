@@ -6,9 +6,9 @@ from functools import partial
 
 from kubectl_upgrade.advice.lost_nodes import abort_without
 from kubectl_upgrade.engine.campaigns.campaign_records import record_result
-from kubectl_upgrade.engine.gates.leaving import wait_while_not_ready
-from kubectl_upgrade.engine.gates.node_records import remove_records
 from kubectl_upgrade.engine.handlers.hooks import has_hooks_to_undo, run_before_undo
+from kubectl_upgrade.engine.health.leaving_workers import wait_while_not_ready
+from kubectl_upgrade.engine.health.node_records import remove_records
 from kubectl_upgrade.engine.remote.fences import is_fenced, require_identity, worked_on
 from kubectl_upgrade.engine.resume.evidence import read_current_phase
 from kubectl_upgrade.engine.resume.phase import Phase

@@ -8,8 +8,8 @@ from operator import attrgetter
 from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.checks.earlier_runs.other_upgrades import mark_of_others
 from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
-from kubectl_upgrade.engine.gates.leaving import wait_while_leaving, watch_nodes
-from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.health.leaving_workers import wait_while_leaving, watch_nodes
+from kubectl_upgrade.engine.health.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.engine.gates.drain_turns import DrainTurns
-from kubectl_upgrade.engine.gates.extensions import declared_extension
+from kubectl_upgrade.engine.gates.timeout_extensions import declared_extension
 from kubectl_upgrade.engine.gates.windows import require_worker_window
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.resume.evidence import read_phase

@@ -7,10 +7,10 @@ DISRUPTED (it is cordoned, or something was restarted) or DONE. A half-done node
 from kubectl_upgrade.engine.gates.capacity import node_of, require_nobody_else, wait_for_capacity
 from kubectl_upgrade.engine.gates.control_plane_gate import control_plane_may_stop
 from kubectl_upgrade.engine.gates.drain_gate import is_drained, require_drain_limit
-from kubectl_upgrade.engine.gates.health_gate import note_target_starts, require_health_before
-from kubectl_upgrade.engine.gates.settling import has_just_settled
+from kubectl_upgrade.engine.gates.shared_etcd_checks import has_just_settled
 from kubectl_upgrade.engine.gates.upgraded_workers import require_healthy_workers
 from kubectl_upgrade.engine.gates.windows import require_worker_window
+from kubectl_upgrade.engine.health.health_gate import note_target_starts, require_health_before
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node

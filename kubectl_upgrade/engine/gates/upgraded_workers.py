@@ -5,8 +5,8 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from functools import partial
 
-from kubectl_upgrade.engine.gates.health_gate import require_health_before, require_healthy_nodes
-from kubectl_upgrade.engine.gates.leaving import wait_while_leaving, watch_nodes
+from kubectl_upgrade.engine.health.health_gate import require_health_before, require_healthy_nodes
+from kubectl_upgrade.engine.health.leaving_workers import wait_while_leaving, watch_nodes
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes

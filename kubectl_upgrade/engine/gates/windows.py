@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from kubectl_upgrade.engine.gates.extensions import allowance, declared_extension
+from kubectl_upgrade.engine.gates.timeout_extensions import allowance, declared_extension
 from kubectl_upgrade.engine.remote.fences import run_records
 from kubectl_upgrade.engine.resume.evidence import Traces
 from kubectl_upgrade.engine.resume.phase import Phase

@@ -6,13 +6,13 @@ the uids of the plan's workers that are skipped as gone, and `limits` has the fl
 
 from collections.abc import Sequence
 
-from kubectl_upgrade.engine.gates.health_gate import require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.gates.kubelet_skew import require_supported_kubelets
-from kubectl_upgrade.engine.gates.unplanned_workers import record_unplanned_workers
+from kubectl_upgrade.engine.health.health_gate import require_health_at_end, require_health_at_stop
 from kubectl_upgrade.engine.loop.next_stage import NextStage
 from kubectl_upgrade.engine.loop.pauses import is_pause_after, next_pause_after, pause_on_request, soak_and_pause
 from kubectl_upgrade.engine.loop.stage import run_stage
 from kubectl_upgrade.engine.loop.step_table import handlings_of
+from kubectl_upgrade.engine.result.unplanned_workers import record_unplanned_workers
 from kubectl_upgrade.engine.run_state.run import Limits, Run
 from kubectl_upgrade.engine.try_pod.in_run import is_baseline_stage
 from kubectl_upgrade.model.errors import StepError, StoppedError

@@ -1,8 +1,8 @@
 """Soaks and pauses after a stage, where the plan or --pause-after asks for it."""
 
 from kubectl_upgrade.engine.campaigns.campaign_records import state_after
-from kubectl_upgrade.engine.gates.health_gate import require_health_at_stop
 from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
+from kubectl_upgrade.engine.health.health_gate import require_health_at_stop
 from kubectl_upgrade.engine.loop.soak import describe_soak, soak
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress

@@ -6,7 +6,7 @@ A drain empties a canary and nothing moves pods back, so a soak may test no appl
 from collections.abc import Sequence
 from functools import partial
 
-from kubectl_upgrade.engine.gates.health_gate import observe_health
+from kubectl_upgrade.engine.health.health_gate import observe_health
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import Hop, Stage

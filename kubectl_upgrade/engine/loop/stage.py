@@ -10,8 +10,8 @@ from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.gates.capacity import is_down
-from kubectl_upgrade.engine.gates.health_gate import ensure_baseline
 from kubectl_upgrade.engine.gates.windows import require_control_plane_window
+from kubectl_upgrade.engine.health.health_gate import ensure_baseline
 from kubectl_upgrade.engine.loop.target import work_on
 from kubectl_upgrade.engine.loop.worker_queue import Turn, WorkerQueue
 from kubectl_upgrade.engine.remote.failure_causes import FailureCauses

@@ -8,15 +8,11 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
-from kubectl_upgrade.engine.gates.downtime import note_kubelet_restart, share_drain_outages
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed, turn_to_drain
 from kubectl_upgrade.engine.gates.drain_turns import end_turn
-from kubectl_upgrade.engine.gates.node_gate import require_health_after_boot
-from kubectl_upgrade.engine.gates.node_records import recorded_taints
-from kubectl_upgrade.engine.gates.overrun import reporting_overrun
 from kubectl_upgrade.engine.gates.readmission import require_readmission
 from kubectl_upgrade.engine.gates.rollback_gate import require_older_kubelets
-from kubectl_upgrade.engine.gates.settling import wait_for_control_plane, wait_for_etcd
+from kubectl_upgrade.engine.gates.shared_etcd_checks import wait_for_control_plane, wait_for_etcd
 from kubectl_upgrade.engine.handlers.backups import fetch_backups
 from kubectl_upgrade.engine.handlers.edited_units import protect_containerd_unit, protect_kubelet_unit
 from kubectl_upgrade.engine.handlers.forecast import run_forecast
@@ -27,6 +23,10 @@ from kubectl_upgrade.engine.handlers.prepared_images import confirm_images
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.handlers.trials import recover_differences, run_trial
 from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_again_after_failure
+from kubectl_upgrade.engine.health.node_gate import require_health_after_boot
+from kubectl_upgrade.engine.health.node_records import recorded_taints
+from kubectl_upgrade.engine.result.downtime import note_kubelet_restart, share_drain_outages
+from kubectl_upgrade.engine.result.window_overruns import reporting_overrun
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.in_run import run_pod_baseline, run_pod_test, skips_pod_baseline
 from kubectl_upgrade.engine.try_pod.precondition import require_pods_to_start

@@ -10,12 +10,12 @@ from functools import partial
 
 from kubectl_upgrade.engine.cleanup.clean_up import remove_marks_of_skipped
 from kubectl_upgrade.engine.cleanup.unfinished_nodes import LEFT, REPLACED, reason_to_leave_out, skip_node
-from kubectl_upgrade.engine.gates.departures import require_harmless_departure
 from kubectl_upgrade.engine.gates.gate import pass_gate
-from kubectl_upgrade.engine.gates.health_gate import observe_health
-from kubectl_upgrade.engine.gates.leaving import wait_if_leaving
-from kubectl_upgrade.engine.gates.node_gate import require_node_recovered
-from kubectl_upgrade.engine.gates.record_node import record_node
+from kubectl_upgrade.engine.health.deleted_workers import require_harmless_departure
+from kubectl_upgrade.engine.health.health_gate import observe_health
+from kubectl_upgrade.engine.health.leaving_workers import wait_if_leaving
+from kubectl_upgrade.engine.health.node_gate import require_node_recovered
+from kubectl_upgrade.engine.health.record_node import record_node
 from kubectl_upgrade.engine.loop.next_stage import NextStage, do_step_while_next_stage_prepares
 from kubectl_upgrade.engine.loop.visit import Visit
 from kubectl_upgrade.engine.loop.worker_queue import Turn

@@ -10,8 +10,8 @@ from itertools import accumulate
 
 import msgspec
 
-from kubectl_upgrade.engine.gates import snapshot_store
-from kubectl_upgrade.engine.gates.outage_store import decode_outages, encode_outages
+from kubectl_upgrade.engine.baseline import snapshot_store
+from kubectl_upgrade.engine.baseline.outage_store import decode_outages, encode_outages
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run

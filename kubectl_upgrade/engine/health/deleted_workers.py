@@ -6,9 +6,9 @@ from dataclasses import replace
 from datetime import datetime
 from math import inf
 
-from kubectl_upgrade.engine.gates.excused import note_excuses, scope_of
-from kubectl_upgrade.engine.gates.leaving import WatchedNodes
-from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.health.excuses import note_excuses, scope_of
+from kubectl_upgrade.engine.health.leaving_workers import WatchedNodes
+from kubectl_upgrade.engine.health.node_records import NodeRecords
 from kubectl_upgrade.engine.resume.evidence import disrupted_since
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.forbidden import unless_forbidden

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.baseline import baseline_store
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import ConflictError, NotFoundError

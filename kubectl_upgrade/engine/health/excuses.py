@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.baseline import baseline_store
+from kubectl_upgrade.engine.health.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.run.excuse import Excuse
 from kubectl_upgrade.steps.traits import restarts_static_pods

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import msgspec
 
-from kubectl_upgrade.engine.gates.snapshot_store import pack, unpack
+from kubectl_upgrade.engine.baseline.snapshot_store import pack, unpack
 from kubectl_upgrade.model.run.downtime import Downtime, as_stored
 from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import Workload

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kubectl_upgrade.engine.gates import baseline_store
+from kubectl_upgrade.engine.baseline import baseline_store
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import UpgradeError

@@ -5,19 +5,19 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from math import inf
 
-from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.gates.departures import require_no_lost_workers
-from kubectl_upgrade.engine.gates.downtime import follow_readiness
-from kubectl_upgrade.engine.gates.excused import note_excuses, note_failures, report_excuse, scope_of
-from kubectl_upgrade.engine.gates.heartbeats import wait_for_heartbeats
-from kubectl_upgrade.engine.gates.leaving import watch_health
-from kubectl_upgrade.engine.gates.node_gate import require_nodes_recovered
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, is_changing_workers, load_records
-from kubectl_upgrade.engine.gates.observation import LONGEST_OBSERVATION_SECONDS, wait_for_effects
-from kubectl_upgrade.engine.gates.recovery import Key, Recovery
-from kubectl_upgrade.engine.gates.result import record_comparison, snapshot_before
-from kubectl_upgrade.engine.gates.shared_reads import shared_reads
-from kubectl_upgrade.engine.gates.undrained_pods import compare_undrained_pods
+from kubectl_upgrade.engine.baseline import baseline_store
+from kubectl_upgrade.engine.health.deleted_workers import require_no_lost_workers
+from kubectl_upgrade.engine.health.excuses import note_excuses, note_failures, report_excuse, scope_of
+from kubectl_upgrade.engine.health.final_observation import LONGEST_OBSERVATION_SECONDS, wait_for_effects
+from kubectl_upgrade.engine.health.heartbeats import wait_for_heartbeats
+from kubectl_upgrade.engine.health.leaving_workers import watch_health
+from kubectl_upgrade.engine.health.node_gate import require_nodes_recovered
+from kubectl_upgrade.engine.health.node_records import NodeRecords, is_changing_workers, load_records
+from kubectl_upgrade.engine.health.recovery import Key, Recovery
+from kubectl_upgrade.engine.health.shared_reads import shared_reads
+from kubectl_upgrade.engine.result.compare import record_comparison, snapshot_before
+from kubectl_upgrade.engine.result.downtime import follow_readiness
+from kubectl_upgrade.engine.result.undrained_pods import compare_undrained_pods
 from kubectl_upgrade.engine.resume.evidence import prepared_among
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.run import Run

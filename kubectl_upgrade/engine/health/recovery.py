@@ -12,9 +12,9 @@ from itertools import takewhile
 
 from kubectl_upgrade.causes.last_warning import last_warnings
 from kubectl_upgrade.decisions.wait_limit import WaitLimit
-from kubectl_upgrade.engine.gates.excused import note_failures
-from kubectl_upgrade.engine.gates.leaving import WatchedNodes, watch_nodes
-from kubectl_upgrade.engine.gates.node_records import NodeRecords
+from kubectl_upgrade.engine.health.excuses import note_failures
+from kubectl_upgrade.engine.health.leaving_workers import WatchedNodes, watch_nodes
+from kubectl_upgrade.engine.health.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.awaited import Awaited

@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 
-from kubectl_upgrade.engine.gates.node_records import is_changing_workers
-from kubectl_upgrade.engine.gates.shared_reads import shared_reads
+from kubectl_upgrade.engine.health.node_records import is_changing_workers
+from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.workloads.health import Health, Replica, Workload
 from kubectl_upgrade.workloads.regressions.compare import Regression

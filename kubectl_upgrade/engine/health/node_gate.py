@@ -11,15 +11,15 @@ from functools import partial
 from itertools import chain
 
 from kubectl_upgrade.decisions.wait_limit import WaitLimit
-from kubectl_upgrade.engine.gates.departures import require_harmless_departure
-from kubectl_upgrade.engine.gates.excused import note_excuses, report_excuse, scope_of
-from kubectl_upgrade.engine.gates.kubelet_access import lost_kubelet_access
-from kubectl_upgrade.engine.gates.moved_pods import MovedPods
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, is_changing_workers, remove_record
-from kubectl_upgrade.engine.gates.recovery import Key, Recovery
-from kubectl_upgrade.engine.gates.shared_reads import shared_reads
-from kubectl_upgrade.engine.gates.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.handlers.step_call import StepCall
+from kubectl_upgrade.engine.health.deleted_workers import require_harmless_departure
+from kubectl_upgrade.engine.health.excuses import note_excuses, report_excuse, scope_of
+from kubectl_upgrade.engine.health.kubelet_access import lost_kubelet_access
+from kubectl_upgrade.engine.health.moved_pods import MovedPods
+from kubectl_upgrade.engine.health.node_records import NodeRecords, is_changing_workers, remove_record
+from kubectl_upgrade.engine.health.recovery import Key, Recovery
+from kubectl_upgrade.engine.health.shared_reads import shared_reads
+from kubectl_upgrade.engine.result.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.facts.raw_objects import namespaced_name

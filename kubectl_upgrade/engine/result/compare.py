@@ -3,9 +3,9 @@
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
-from kubectl_upgrade.engine.gates import baseline_store, snapshot_store
-from kubectl_upgrade.engine.gates.changed_images import record_changed_images
-from kubectl_upgrade.engine.gates.downtime import follow_readiness, update_outages
+from kubectl_upgrade.engine.baseline import baseline_store, snapshot_store
+from kubectl_upgrade.engine.result.changed_images import record_changed_images
+from kubectl_upgrade.engine.result.downtime import follow_readiness, update_outages
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.comparison import Comparison, Problem

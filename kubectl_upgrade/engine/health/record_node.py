@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from math import inf
 
-from kubectl_upgrade.engine.gates import baseline_store
-from kubectl_upgrade.engine.gates.excused import scope_of
-from kubectl_upgrade.engine.gates.kubelet_access import reached_kubelets
-from kubectl_upgrade.engine.gates.node_records import NodeRecords, save_record
-from kubectl_upgrade.engine.gates.shared_reads import shared_reads
-from kubectl_upgrade.engine.gates.undrained_pods import record_undrained_pods
+from kubectl_upgrade.engine.baseline import baseline_store
+from kubectl_upgrade.engine.health.excuses import scope_of
+from kubectl_upgrade.engine.health.kubelet_access import reached_kubelets
+from kubectl_upgrade.engine.health.node_records import NodeRecords, save_record
+from kubectl_upgrade.engine.health.shared_reads import shared_reads
+from kubectl_upgrade.engine.result.undrained_pods import record_undrained_pods
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.plan.inventory import ControlPlane
