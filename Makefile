@@ -56,7 +56,7 @@ generate: schema docs examples  ## Regenerate the schemas, the reference pages a
 
 schema: dev  ## Regenerate schemas/ from the types
 	$(BIN)/python -m kubectl_upgrade.planfile.schema
-	$(BIN)/python -m kubectl_upgrade.repair.schema
+	$(BIN)/python -m kubectl_upgrade.repair.plans.schema
 	$(BIN)/python -m kubectl_upgrade.cli.policy.schema
 
 docs: dev  ## Regenerate the reference pages in docs/ from the code

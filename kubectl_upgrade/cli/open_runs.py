@@ -19,7 +19,7 @@ from kubectl_upgrade.model.run.journal_entry import last_event
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.lock import Holder
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.world import KnownRun, State, World
 
 
@@ -51,8 +51,8 @@ async def check_open_run(world: World, output: Path | None) -> str:
 
 async def protect_from_repair(world: World, output: Path | None, ca_hash: str, fences: Collection[str]) -> None:
     """Like `check_open_run`, without the API. `fences`: the runs that have fenced nodes of the cluster with this CA."""
-    from kubectl_upgrade.repair.apply import run_suffix
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.execution.apply import run_suffix
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
 
     plan = _plan_in(output)
     if output is None or plan is None:
@@ -109,7 +109,7 @@ def _plan_in(file: Path | None) -> Plan | RepairPlan | None:
     if file is None or not file.is_file():
         return None
     from kubectl_upgrade.documents.limits import read_limited
-    from kubectl_upgrade.repair.plan_file import load_any
+    from kubectl_upgrade.repair.plans.plan_file import load_any
 
     try:
         return load_any(read_limited(file), str(file), checked=False)

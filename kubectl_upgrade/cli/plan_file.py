@@ -15,7 +15,7 @@ from kubectl_upgrade.model.errors import PlanError, UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
 
 PlanFile = Annotated[Path, typer.Argument(metavar="PLAN", help="The plan file, or - for stdin.  [-f PLAN works, too]")]
 PlanOrDirectory = Annotated[
@@ -43,7 +43,7 @@ def load_plan(path: Path) -> Plan:
 def load_any_plan(path: Path, typed: ApplyCommand | None = None) -> Plan | RepairPlan:
     """Like `load_plan`, for the commands that also take a repair plan. An error offers the plans of unfinished runs."""
     from kubectl_upgrade.cli.open_runs import offering_recorded_plans
-    from kubectl_upgrade.repair.plan_file import load_any
+    from kubectl_upgrade.repair.plans.plan_file import load_any
 
     with offering_recorded_plans(typed):
         return load_any(plan_bytes(path), name_of(path))

@@ -1,5 +1,5 @@
 """Repairs a control plane over ssh, without the API.
 
-plan:   discovery (survey, proof) -> diagnosis (blockers, etcd_diagnosis) -> order -> plan_file
-apply:  plan_file -> drift -> run -> stages -> steps -> outcome
+`plan --repair` finds the nodes (`discovery/`), chooses a repair (`diagnosis/`), and writes its plan (`plans/`).
+`apply` runs that plan (`execution/`).
 """

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from kubectl_upgrade.engine.handlers.inspections import INSPECTED_STEPS
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.repair.steps import RENEWING_STEPS
+from kubectl_upgrade.repair.plans.steps import RENEWING_STEPS
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 

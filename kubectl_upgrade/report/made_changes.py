@@ -9,7 +9,7 @@ from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import StageTarget, awaiting_deletion, stages_of
-from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
+from kubectl_upgrade.repair.plans.steps import STEPS as REPAIR_STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.emulation import RewriteManifests
 from kubectl_upgrade.steps.components.rollback import RestoreObjects

@@ -6,8 +6,8 @@ from kubectl_upgrade.facts.hosts import FACTS
 from kubectl_upgrade.node import fact_names, scripts_for
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import node_targets, stages_of
-from kubectl_upgrade.repair import steps as repair_steps
-from kubectl_upgrade.repair.plan import RepairPlan
+from kubectl_upgrade.repair.plans import steps as repair_steps
+from kubectl_upgrade.repair.plans.plan import RepairPlan
 from kubectl_upgrade.report.repair_review import repair_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT

@@ -5,9 +5,9 @@ from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
 from kubectl_upgrade.planfile.plan import PreflightEntry, digest
-from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairPlan, Restore
-from kubectl_upgrade.repair.steps import STEPS, Call, action_of
-from kubectl_upgrade.repair.summary import repairs
+from kubectl_upgrade.repair.plans.plan import HOP, MEMBERS, RepairPlan, Restore
+from kubectl_upgrade.repair.plans.steps import STEPS, Call, action_of
+from kubectl_upgrade.repair.plans.summary import repairs
 from kubectl_upgrade.report.plan_warnings.base import PlanWarning
 from kubectl_upgrade.report.review import Review
 from kubectl_upgrade.report.stage_details import StageReview, StepDetail

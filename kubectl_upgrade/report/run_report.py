@@ -21,9 +21,9 @@ from kubectl_upgrade.model.run.journal_entry import decode_entries, events_of, l
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import last_changes, stage_targets, stages_of
-from kubectl_upgrade.repair.order import targets_of
-from kubectl_upgrade.repair.plan import HOP, RepairPlan
-from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.repair.plans.order import targets_of
+from kubectl_upgrade.repair.plans.plan import HOP, RepairPlan
+from kubectl_upgrade.repair.plans.plan_file import load_any
 from kubectl_upgrade.report.applications import UndrainedNodes, application_sections, undrained_nodes
 from kubectl_upgrade.report.availability import Availability, availability_of
 from kubectl_upgrade.report.certificates import Inspections, NodeCertificates

@@ -8,8 +8,8 @@ from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.run.downtime import DOWN
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import left_behind
-from kubectl_upgrade.repair.plan import RepairPlan
-from kubectl_upgrade.repair.summary import repairs
+from kubectl_upgrade.repair.plans.plan import RepairPlan
+from kubectl_upgrade.repair.plans.summary import repairs
 from kubectl_upgrade.report.availability import describe_availability
 from kubectl_upgrade.report.certificates import certificate_lines
 from kubectl_upgrade.report.lost_data import LOST_DATA

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError, PreflightError
-from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.repair.plans.plan_file import load_any
 from kubectl_upgrade.simulation.state import StoredRun
 from kubectl_upgrade.world import Fence, Machine
 from kubectl_upgrade.world.state.journal import read_entries

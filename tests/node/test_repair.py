@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade import node as scripts
 from kubectl_upgrade.model.run.tagged_lines import Tag
-from kubectl_upgrade.repair.etcd_state import etcd
+from kubectl_upgrade.repair.discovery.etcd_state import etcd
 from kubectl_upgrade.world import FactOutput
 from tests.node import real_etcd
 from tests.node.manifests import manifest

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade import node as scripts
-from kubectl_upgrade.repair.findings import line_of, timestamp
+from kubectl_upgrade.repair.diagnosis.findings import line_of, timestamp
 from tests.node import real_etcd
 from tests.repair.model import BACKUP
 from tests.repair.real_members import DATABASE, MEMBER, SNAPSHOT, SPARE_ADDRESS, real_members

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubectl_upgrade import node as scripts
-from kubectl_upgrade.repair.node_limits import node_limits
+from kubectl_upgrade.repair.discovery.node_limits import node_limits
 from kubectl_upgrade.world import FactOutput
 from tests.lab.conda_forge import LOADER
 from tests.node.manifests import manifest

@@ -9,10 +9,10 @@ from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.model.errors import PlanError, UsageError
-from kubectl_upgrade.repair.findings import Check
-from kubectl_upgrade.repair.plan_file import load_any, write_repair
-from kubectl_upgrade.repair.schema import PUBLISHED, schema_text
-from kubectl_upgrade.repair.steps import STEPS
+from kubectl_upgrade.repair.diagnosis.findings import Check
+from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
+from kubectl_upgrade.repair.plans.schema import PUBLISHED, schema_text
+from kubectl_upgrade.repair.plans.steps import STEPS
 from kubectl_upgrade.report.repair_review import repair_review
 from tests.repair.model import BACKUP, START, Cluster
 from tests.repair.world import WAIVERS, Site

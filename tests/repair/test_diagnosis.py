@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.errors import AccessError
-from kubectl_upgrade.repair.findings import line_of
-from kubectl_upgrade.repair.summary import repairs
+from kubectl_upgrade.repair.diagnosis.findings import line_of
+from kubectl_upgrade.repair.plans.summary import repairs
 from kubectl_upgrade.simulation.identity import certificate
 from tests.repair.matrix import EMPTY, SCENARIOS
 from tests.repair.model import BACKUP, NOW, YEAR, Cluster

@@ -10,8 +10,8 @@ from kubectl_upgrade.cli.policy.choices import Choices
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.operations.save_backup import OnDemandBackup
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.leads import with_known_nodes
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.local_clues import with_known_nodes
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder

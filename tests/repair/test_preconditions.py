@@ -3,7 +3,7 @@
 import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError
-from kubectl_upgrade.repair.findings import line_of
+from kubectl_upgrade.repair.diagnosis.findings import line_of
 from tests.repair.matrix import SCENARIOS
 from tests.repair.world import Site
 from tests.support import golden

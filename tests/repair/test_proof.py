@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.errors import PlanError
-from kubectl_upgrade.repair.findings import line_of
-from kubectl_upgrade.repair.plan_file import load_any, write_repair
+from kubectl_upgrade.repair.diagnosis.findings import line_of
+from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
 from tests.repair.matrix import EMPTY
 from tests.repair.model import BACKUP, Cluster
 from tests.repair.world import WAIVERS, Site

@@ -6,11 +6,11 @@ from datetime import timedelta
 
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import ApiError, NodeUnreachableError
-from kubectl_upgrade.repair.apply import abort_repair, apply_repair
-from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import Leads, discover
-from kubectl_upgrade.repair.plan import GONE, GoneWaiver
-from kubectl_upgrade.repair.plan_file import load_any, write_repair
+from kubectl_upgrade.repair.diagnosis.diagnose import Choices, diagnose
+from kubectl_upgrade.repair.discovery.find_nodes import Leads, discover
+from kubectl_upgrade.repair.execution.apply import abort_repair, apply_repair
+from kubectl_upgrade.repair.plans.plan import GONE, GoneWaiver
+from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.state import Folder, MemoryState
 from kubectl_upgrade.world import FactOutput, Machine, World

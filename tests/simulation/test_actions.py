@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.facts.hosts import RECORDED
-from kubectl_upgrade.repair.kubelet_certificates import ISSUE
-from kubectl_upgrade.repair.ports import LISTEN
-from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
+from kubectl_upgrade.repair.execution.kubelet_certificates import ISSUE
+from kubectl_upgrade.repair.execution.ports import LISTEN
+from kubectl_upgrade.repair.plans.steps import STEPS as REPAIR_STEPS
 from kubectl_upgrade.simulation.actions import ACTIONS, UNAVAILABLE, WITHOUT_EFFECT, change_nothing, model_of
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError

@@ -151,7 +151,7 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
     from kubectl_upgrade.cli.repair.apply import check_flags, run_repair
     from kubectl_upgrade.cli.terminal.progress import JsonProgress
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.world import RealClock
 
     command = flags.command(SOME_PLAN if file == STDIN else str(file))

@@ -41,7 +41,7 @@ def explain(
     """
     from kubectl_upgrade.checks import CHECKS
     from kubectl_upgrade.planner.order.stage_purposes import STAGES
-    from kubectl_upgrade.repair.steps import STEPS as REPAIR_STEPS
+    from kubectl_upgrade.repair.plans.steps import STEPS as REPAIR_STEPS
     from kubectl_upgrade.steps import STEPS
 
     known = (*CHECKS, *STEPS, *STAGES)

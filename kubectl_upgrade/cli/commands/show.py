@@ -22,7 +22,7 @@ from kubectl_upgrade.text.formatting import escape_for_terminal
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
 
 
 class Output(Enum):
@@ -110,8 +110,8 @@ def _show_plan(
     file: Path, output: Output, hooks: Path | None, max_bytes: int | None, *, node: str, verbose: bool, text: bool
 ) -> None:
     from kubectl_upgrade.planfile.stages.targets import node_targets
-    from kubectl_upgrade.repair.plan import RepairPlan
-    from kubectl_upgrade.repair.plan_file import load_any
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan_file import load_any
     from kubectl_upgrade.report.node_changes import node_changes
     from kubectl_upgrade.report.repair_review import repair_review, repair_stages
     from kubectl_upgrade.report.review import review

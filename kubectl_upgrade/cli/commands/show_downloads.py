@@ -10,8 +10,8 @@ from kubectl_upgrade.cli.terminal.output import as_text, notify
 from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.repair.plan import RepairPlan
-from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.repair.plans.plan import RepairPlan
+from kubectl_upgrade.repair.plans.plan_file import load_any
 from kubectl_upgrade.report.downloads import Downloads, binary_url
 from kubectl_upgrade.world.local_kubeadm import default_image_tags
 

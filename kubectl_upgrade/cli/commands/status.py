@@ -21,7 +21,7 @@ from kubectl_upgrade.text.formatting import several, some_of
 if TYPE_CHECKING:
     from kubectl_upgrade.operations.status import FirstStep, NodeStatus, Status
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.world import World
 
 _POLL_SECONDS = 5.0

@@ -16,7 +16,7 @@ from kubectl_upgrade.text.formatting import several, some_of
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.report.plan_warnings.base import PlanWarning
     from kubectl_upgrade.world import Json
 
@@ -105,7 +105,7 @@ def _strict_errors(results: list[Json]) -> list[PlanError]:
 def _file(file: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     """The result as data and as lines of text."""
     from kubectl_upgrade.cli.recognize_policy import is_policy
-    from kubectl_upgrade.repair.schema import validate_any
+    from kubectl_upgrade.repair.plans.schema import validate_any
 
     data = plan_bytes(file, may_be_policy=True)
     if is_policy(data):
@@ -141,7 +141,7 @@ def _directory(directory: Path, allowed: frozenset[str]) -> tuple[Json, list[str
 
 def _result(name: str, plan: Plan | RepairPlan, data: bytes, allowed: frozenset[str]) -> Json:
     from kubectl_upgrade.planfile.plan import digest
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.report.plan_warnings import warnings_of
     from kubectl_upgrade.report.repair_review import repair_review
 

@@ -13,13 +13,13 @@ from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import PreflightError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.repair.apply import abort_repair, apply_repair
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.drift import leads_of
-from kubectl_upgrade.repair.leads import from_kubeconfig, with_known_nodes
-from kubectl_upgrade.repair.outcome import await_outcome, require_success
-from kubectl_upgrade.repair.plan import HOP, RepairPlan
-from kubectl_upgrade.repair.summary import next_steps, repairs
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.execution.apply import abort_repair, apply_repair
+from kubectl_upgrade.repair.execution.drift import leads_of
+from kubectl_upgrade.repair.execution.outcome import await_outcome, require_success
+from kubectl_upgrade.repair.local_clues import from_kubeconfig, with_known_nodes
+from kubectl_upgrade.repair.plans.plan import HOP, RepairPlan
+from kubectl_upgrade.repair.plans.summary import next_steps, repairs
 from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.world import World
 

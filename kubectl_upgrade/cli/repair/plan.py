@@ -16,13 +16,13 @@ from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.errors import PreflightError, UsageError
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import Leads, discover, remember
-from kubectl_upgrade.repair.leads import from_kubeconfig, with_known_nodes
-from kubectl_upgrade.repair.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
-from kubectl_upgrade.repair.plan_file import write_repair
-from kubectl_upgrade.repair.summary import repairs
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.diagnose import Choices, diagnose
+from kubectl_upgrade.repair.discovery.find_nodes import Leads, discover, remember
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.local_clues import from_kubeconfig, with_known_nodes
+from kubectl_upgrade.repair.plans.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
+from kubectl_upgrade.repair.plans.plan_file import write_repair
+from kubectl_upgrade.repair.plans.summary import repairs
 from kubectl_upgrade.report.repair_review import grouped_findings, repair_review
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import World

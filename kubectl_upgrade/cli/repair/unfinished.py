@@ -12,7 +12,7 @@ from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
 
 
 def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan | None, RepairPlan | None]:
@@ -20,7 +20,7 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
     from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
     if file is not None:
-        from kubectl_upgrade.repair.plan import RepairPlan
+        from kubectl_upgrade.repair.plans.plan import RepairPlan
 
         plan = load_any_plan(file)
         return (None, plan) if isinstance(plan, RepairPlan) else (plan, None)
@@ -28,7 +28,7 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
         known.run.endswith(REPAIR_RUN_SUFFIX) for known in asyncio.run(DirectoryState(default_root()).unfinished())
     ):
         return None, None
-    from kubectl_upgrade.repair.leads import unfinished_plan
+    from kubectl_upgrade.repair.local_clues import unfinished_plan
 
     return None, unfinished_plan(connection.options(0))
 

@@ -33,7 +33,7 @@ from kubectl_upgrade.text.redaction import redacted
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.events import Event, Watch
     from kubectl_upgrade.planfile.plan import Plan
-    from kubectl_upgrade.repair.plan import RepairPlan
+    from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.world import Clock
 
 # a step is slow after this time

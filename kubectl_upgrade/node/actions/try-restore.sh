@@ -119,7 +119,7 @@ case ${UPGRADE_CP_STAGE-} in
     copy) prepare_copy "$@" ;;
     start) run_components ;;
     *)
-        # repair/blockers.py predicts this size.
+        # repair/diagnosis/blockers.py predicts this size.
         disk=$((snapshot_bytes * 11 / 10485760 + margin_mib))
         # The real API server may be down, so its memory is no guide. etcd and the API server's cache each hold the objects once.
         require_disk_and_memory "$disk" $((2 * (snapshot_bytes >> 20) + 512))

@@ -37,7 +37,7 @@ from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from kubectl_upgrade.repair.plan_file import load_any, write_repair
+from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault

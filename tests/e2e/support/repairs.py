@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event
 
-from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.repair.plans.plan_file import load_any
 from tests.e2e.support.figures import figure
 from tests.e2e.support.operator import Operator
 from tests.e2e.support.skipped_work import nothing_skipped

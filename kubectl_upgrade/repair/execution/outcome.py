@@ -5,10 +5,10 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import Leads, discover, remember
-from kubectl_upgrade.repair.plan import RepairPlan
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.diagnose import Choices, diagnose
+from kubectl_upgrade.repair.discovery.find_nodes import Leads, discover, remember
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.plans.plan import RepairPlan
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.pending import track_wait

@@ -9,9 +9,9 @@ from kubectl_upgrade.checks import Result
 from kubectl_upgrade.model.host.health import Health, Link
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.findings import Check, finding
-from kubectl_upgrade.repair.node_state import NodeState
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.findings import Check, finding
+from kubectl_upgrade.repair.discovery.node_state import NodeState
+from kubectl_upgrade.repair.discovery.survey import Survey
 
 _CHECKS: dict[Link, Check] = {
     "runtime": "container-runtime",

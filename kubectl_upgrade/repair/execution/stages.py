@@ -13,13 +13,13 @@ from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.planfile.ids import StepId, TargetId
-from kubectl_upgrade.repair.drift import require_no_quorum
-from kubectl_upgrade.repair.kubelet_certificates import KubeletCertificates
-from kubectl_upgrade.repair.order import targets_of
-from kubectl_upgrade.repair.plan import HOP, MEMBERS, RepairStage, Restore
-from kubectl_upgrade.repair.ports import PortTest
-from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.steps import STEPS, Call, action_of
+from kubectl_upgrade.repair.execution.drift import require_no_quorum
+from kubectl_upgrade.repair.execution.kubelet_certificates import KubeletCertificates
+from kubectl_upgrade.repair.execution.ports import PortTest
+from kubectl_upgrade.repair.execution.run import RepairRun
+from kubectl_upgrade.repair.plans.order import targets_of
+from kubectl_upgrade.repair.plans.plan import HOP, MEMBERS, RepairStage, Restore
+from kubectl_upgrade.repair.plans.steps import STEPS, Call, action_of
 from kubectl_upgrade.steps.base import Action
 
 Act = Callable[[StepId, Action], Awaitable[str]]

@@ -5,11 +5,11 @@ from fnmatch import fnmatch
 
 from kubectl_upgrade.checks import Result
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.findings import finding, timestamp
-from kubectl_upgrade.repair.node_state import NodeState
-from kubectl_upgrade.repair.plan import EtcdRepair, Restore
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.findings import finding, timestamp
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.discovery.node_state import NodeState
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.plans.plan import EtcdRepair, Restore
 from kubectl_upgrade.text.formatting import duration, some_of
 
 _MIB = 1 << 20

@@ -18,15 +18,15 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import document_of
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.drift import leads_of, require_same_diagnosis
-from kubectl_upgrade.repair.order import targets_of
-from kubectl_upgrade.repair.outcome import has_uncovered_etcd_fault
-from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan
-from kubectl_upgrade.repair.plan_file import repair_plan, write_repair
-from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.stages import Stages
-from kubectl_upgrade.repair.steps import LAST_STEP, RENEWING_STEPS, Call, action_of
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.execution.drift import leads_of, require_same_diagnosis
+from kubectl_upgrade.repair.execution.outcome import has_uncovered_etcd_fault
+from kubectl_upgrade.repair.execution.run import RepairRun
+from kubectl_upgrade.repair.execution.stages import Stages
+from kubectl_upgrade.repair.plans.order import targets_of
+from kubectl_upgrade.repair.plans.plan import HOP, RepairNode, RepairPlan
+from kubectl_upgrade.repair.plans.plan_file import repair_plan, write_repair
+from kubectl_upgrade.repair.plans.steps import LAST_STEP, RENEWING_STEPS, Call, action_of
 from kubectl_upgrade.world import World
 
 

@@ -6,11 +6,11 @@ from urllib.parse import urlsplit
 
 from kubectl_upgrade.causes.known import KILL_API_SERVER
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.etcd_state import Etcd
-from kubectl_upgrade.repair.findings import finding, timestamp
-from kubectl_upgrade.repair.node_causes import why_etcd_is_down
-from kubectl_upgrade.repair.node_state import NodeState
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.findings import finding, timestamp
+from kubectl_upgrade.repair.diagnosis.node_causes import why_etcd_is_down
+from kubectl_upgrade.repair.discovery.etcd_state import Etcd
+from kubectl_upgrade.repair.discovery.node_state import NodeState
+from kubectl_upgrade.repair.discovery.survey import Survey
 from kubectl_upgrade.text.formatting import some_of
 
 

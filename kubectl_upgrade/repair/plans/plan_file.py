@@ -8,8 +8,8 @@ from kubectl_upgrade.documents.yaml import Document
 from kubectl_upgrade.documents.yaml_writer import write_yaml
 from kubectl_upgrade.planfile.plan import REPAIR_KIND, Plan
 from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse, unchecked_plan
-from kubectl_upgrade.repair.order import stages_for
-from kubectl_upgrade.repair.plan import GONE, MEMBERS, EtcdRepair, Renewal, RepairPlan, is_node_address
+from kubectl_upgrade.repair.plans.order import stages_for
+from kubectl_upgrade.repair.plans.plan import GONE, MEMBERS, EtcdRepair, Renewal, RepairPlan, is_node_address
 
 _HEADER = """\
 # A repair of the control plane. `apply` repeats the diagnosis, and runs the stages only if it leads to the same repair.

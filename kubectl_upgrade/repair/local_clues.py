@@ -8,10 +8,10 @@ from urllib.parse import urlsplit
 
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
 from kubectl_upgrade.planfile.stages.targets import node_targets
-from kubectl_upgrade.repair.apply import stored_plan
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.plan import RepairPlan, is_node_address, state_key
-from kubectl_upgrade.repair.plan_file import load_any
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.execution.apply import stored_plan
+from kubectl_upgrade.repair.plans.plan import RepairPlan, is_node_address, state_key
+from kubectl_upgrade.repair.plans.plan_file import load_any
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, read

@@ -12,8 +12,8 @@ from typing import Any
 from kubectl_upgrade.facts.hosts.lines import Lines, read
 from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.repair.etcd_state import Etcd, KeyHash, parse_copy, parse_hash
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.discovery.etcd_state import Etcd, KeyHash, parse_copy, parse_hash
+from kubectl_upgrade.repair.discovery.survey import Survey
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 from kubectl_upgrade.world.pending import track_wait

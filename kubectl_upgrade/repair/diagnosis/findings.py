@@ -5,7 +5,7 @@ from typing import Literal
 
 from kubectl_upgrade.checks import Result
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.node_state import is_node_name
+from kubectl_upgrade.repair.discovery.node_state import is_node_name
 from kubectl_upgrade.text.formatting import visible
 
 # docs/guides/recovery.md describes each one

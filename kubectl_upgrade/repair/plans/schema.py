@@ -9,8 +9,8 @@ from kubectl_upgrade.documents.schema import Definitions, Schema
 from kubectl_upgrade.planfile import schema as upgrade_schema
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import document_of, refuse
-from kubectl_upgrade.repair.plan import RepairPlan
-from kubectl_upgrade.repair.plan_file import is_repair, repair_plan
+from kubectl_upgrade.repair.plans.plan import RepairPlan
+from kubectl_upgrade.repair.plans.plan_file import is_repair, repair_plan
 
 PUBLISHED = upgrade_schema.PUBLISHED.with_name("repair.v1.schema.json")
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.repair.etcd_state import Data, Member
-from kubectl_upgrade.repair.node_state import NodeState, is_node_name
-from kubectl_upgrade.repair.plan import is_node_address
+from kubectl_upgrade.repair.discovery.etcd_state import Data, Member
+from kubectl_upgrade.repair.discovery.node_state import NodeState, is_node_name
+from kubectl_upgrade.repair.plans.plan import is_node_address
 from kubectl_upgrade.text.formatting import natural_sort_key
 from kubectl_upgrade.world import Machine
 

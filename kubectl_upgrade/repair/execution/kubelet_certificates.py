@@ -7,10 +7,10 @@ from kubectl_upgrade.engine.remote.actions import StillRuns
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.repair.node_state import observe
-from kubectl_upgrade.repair.plan import RepairNode
-from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.steps import ISSUE
+from kubectl_upgrade.repair.discovery.node_state import observe
+from kubectl_upgrade.repair.execution.run import RepairRun
+from kubectl_upgrade.repair.plans.plan import RepairNode
+from kubectl_upgrade.repair.plans.steps import ISSUE
 from kubectl_upgrade.steps.base import Action
 
 

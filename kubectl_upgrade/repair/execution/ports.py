@@ -9,9 +9,9 @@ from kubectl_upgrade.facts.hosts.lines import Lines, read
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.repair.plan import HOP, EtcdRepair
-from kubectl_upgrade.repair.run import RepairRun
-from kubectl_upgrade.repair.steps import LISTEN
+from kubectl_upgrade.repair.execution.run import RepairRun
+from kubectl_upgrade.repair.plans.plan import HOP, EtcdRepair
+from kubectl_upgrade.repair.plans.steps import LISTEN
 from kubectl_upgrade.text.formatting import visible
 
 

@@ -10,10 +10,10 @@ from kubectl_upgrade.facts.hosts.lines import Lines
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
 from kubectl_upgrade.model.errors import AccessError, UpgradeError
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.repair.node_state import Damaged, NodeState, observe
-from kubectl_upgrade.repair.plan import is_node_address
-from kubectl_upgrade.repair.proof import verify_data
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.discovery.data_tests import verify_data
+from kubectl_upgrade.repair.discovery.node_state import Damaged, NodeState, observe
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.plans.plan import is_node_address
 from kubectl_upgrade.world import KnownNodes, Machine, World
 from kubectl_upgrade.world.nodes.bundle import ARGUMENT
 

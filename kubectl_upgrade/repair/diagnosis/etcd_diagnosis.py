@@ -6,13 +6,18 @@ from dataclasses import dataclass, field, replace
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.planfile.plan import PreflightEntry
-from kubectl_upgrade.repair.blockers import cannot_replace_data, too_old_to_join
-from kubectl_upgrade.repair.etcd_state import Data, Etcd
-from kubectl_upgrade.repair.findings import Check, finding, timestamp
-from kubectl_upgrade.repair.member_findings import cut_off_from, down_with_its_data, is_outsider, reason_to_replace
-from kubectl_upgrade.repair.node_state import NodeState
-from kubectl_upgrade.repair.plan import MEMBERS, DataCopy, EtcdRepair, Restore
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.blockers import cannot_replace_data, too_old_to_join
+from kubectl_upgrade.repair.diagnosis.findings import Check, finding, timestamp
+from kubectl_upgrade.repair.diagnosis.member_findings import (
+    cut_off_from,
+    down_with_its_data,
+    is_outsider,
+    reason_to_replace,
+)
+from kubectl_upgrade.repair.discovery.etcd_state import Data, Etcd
+from kubectl_upgrade.repair.discovery.node_state import NodeState
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.plans.plan import MEMBERS, DataCopy, EtcdRepair, Restore
 from kubectl_upgrade.text.formatting import several, some_of
 
 # A member that is further behind than this many revisions had stopped before the outage. It is never a fallback for a

@@ -2,7 +2,7 @@
 
 A repair cannot rely on the API, so it holds no Lease. Its only lock is its fence, a file on each node that names the
 one run that may start actions there. Each action runs as a systemd unit whose exit code the node records, and those
-records tell a resumed repair which steps are done. `repair/apply.py` decides the order of the calls.
+records tell a resumed repair which steps are done. `repair/execution/apply.py` decides the order of the calls.
 """
 
 from contextlib import suppress
@@ -32,8 +32,8 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.node_records import NOTHING_RAN, RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.repair.plan import HOP, RepairNode, RepairPlan
-from kubectl_upgrade.repair.steps import LIMIT_SECONDS, STEPS
+from kubectl_upgrade.repair.plans.plan import HOP, RepairNode, RepairPlan
+from kubectl_upgrade.repair.plans.steps import LIMIT_SECONDS, STEPS
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, World
 

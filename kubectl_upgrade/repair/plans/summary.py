@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.repair.plan import MEMBERS, RepairPlan
+from kubectl_upgrade.repair.plans.plan import MEMBERS, RepairPlan
 from kubectl_upgrade.text.formatting import several, some_of
 
 

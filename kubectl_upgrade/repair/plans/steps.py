@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from kubectl_upgrade.repair.plan import MEMBERS, EtcdRepair, RepairPlan
+from kubectl_upgrade.repair.plans.plan import MEMBERS, EtcdRepair, RepairPlan
 from kubectl_upgrade.steps.base import Action
 
 # The actions have their own limits, which grow with the database. This one only ends the wait for a node that hangs.

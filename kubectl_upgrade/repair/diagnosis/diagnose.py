@@ -7,14 +7,15 @@ from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX
 from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import MADE_BY
-from kubectl_upgrade.repair import blockers, node_causes
-from kubectl_upgrade.repair.discovery import Leads
-from kubectl_upgrade.repair.etcd_diagnosis import EtcdDiagnosis
-from kubectl_upgrade.repair.findings import finding, timestamp
-from kubectl_upgrade.repair.member_findings import outsiders_must_not_start, proven_loss, wrong_peer_url
-from kubectl_upgrade.repair.node_state import NodeState, is_node_name
-from kubectl_upgrade.repair.order import stages_for
-from kubectl_upgrade.repair.plan import (
+from kubectl_upgrade.repair.diagnosis import blockers, node_causes
+from kubectl_upgrade.repair.diagnosis.etcd_diagnosis import EtcdDiagnosis
+from kubectl_upgrade.repair.diagnosis.findings import finding, timestamp
+from kubectl_upgrade.repair.diagnosis.member_findings import outsiders_must_not_start, proven_loss, wrong_peer_url
+from kubectl_upgrade.repair.discovery.find_nodes import Leads
+from kubectl_upgrade.repair.discovery.node_state import NodeState, is_node_name
+from kubectl_upgrade.repair.discovery.survey import Absent, Survey
+from kubectl_upgrade.repair.plans.order import stages_for
+from kubectl_upgrade.repair.plans.plan import (
     GONE,
     EtcdRepair,
     GoneWaiver,
@@ -25,7 +26,6 @@ from kubectl_upgrade.repair.plan import (
     RepairPlan,
     is_node_address,
 )
-from kubectl_upgrade.repair.survey import Absent, Survey
 from kubectl_upgrade.text.formatting import some_of, visible
 
 

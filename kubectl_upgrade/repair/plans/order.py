@@ -5,7 +5,7 @@ order.
 from collections.abc import Iterator
 from typing import Literal
 
-from kubectl_upgrade.repair.plan import MEMBERS, EtcdRepair, Renewal, RepairPlan, RepairStage, Restore
+from kubectl_upgrade.repair.plans.plan import MEMBERS, EtcdRepair, Renewal, RepairPlan, RepairStage, Restore
 
 
 def stages_for(plan: RepairPlan) -> tuple[RepairStage, ...]:

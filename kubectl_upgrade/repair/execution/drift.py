@@ -10,13 +10,13 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.names import PLAN_REPAIR
-from kubectl_upgrade.repair.diagnosis import Choices, diagnose
-from kubectl_upgrade.repair.discovery import Leads, discover
-from kubectl_upgrade.repair.etcd_state import Etcd, etcd
-from kubectl_upgrade.repair.findings import line_of
-from kubectl_upgrade.repair.plan import MEMBERS, RepairPlan
-from kubectl_upgrade.repair.run import await_record
-from kubectl_upgrade.repair.survey import Survey
+from kubectl_upgrade.repair.diagnosis.diagnose import Choices, diagnose
+from kubectl_upgrade.repair.diagnosis.findings import line_of
+from kubectl_upgrade.repair.discovery.etcd_state import Etcd, etcd
+from kubectl_upgrade.repair.discovery.find_nodes import Leads, discover
+from kubectl_upgrade.repair.discovery.survey import Survey
+from kubectl_upgrade.repair.execution.run import await_record
+from kubectl_upgrade.repair.plans.plan import MEMBERS, RepairPlan
 from kubectl_upgrade.world import World
 
 

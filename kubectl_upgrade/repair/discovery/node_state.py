@@ -18,9 +18,9 @@ from kubectl_upgrade.model.plan.types import NodeName
 from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
-from kubectl_upgrade.repair.etcd_state import Data, Etcd, etcd, parse_data
-from kubectl_upgrade.repair.node_limits import NodeLimits, node_limits
-from kubectl_upgrade.repair.steps import source_argument
+from kubectl_upgrade.repair.discovery.etcd_state import Data, Etcd, etcd, parse_data
+from kubectl_upgrade.repair.discovery.node_limits import NodeLimits, node_limits
+from kubectl_upgrade.repair.plans.steps import source_argument
 from kubectl_upgrade.world import Machine, World
 from kubectl_upgrade.world.ssh.errors import UNKNOWN_HOST_KEY
 

@@ -1,0 +1,1 @@
+"""Decides from the state of the nodes what is broken, and which repair fixes it."""

@@ -1,0 +1,1 @@
+"""Runs a repair plan."""

@@ -1,0 +1,1 @@
+"""Repair plans: their classes, steps and order, and their file."""
