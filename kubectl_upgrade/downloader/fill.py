@@ -11,7 +11,7 @@ from kubectl_upgrade.downloader.repositories import Repositories
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.host.download_index import DEPENDENCIES, INDEX_FILE, KUBERNETES_BINARIES, DownloadIndex
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.report.downloads import Downloads
+from kubectl_upgrade.review.downloads import Downloads
 from kubectl_upgrade.world.downloads_directory import damage_of, index_digest, read_index
 
 

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from kubectl_upgrade.downloader.files import Files, NotPublishedError
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.report.downloads import binary_url
+from kubectl_upgrade.review.downloads import binary_url
 from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 
 _ARCHIVE = "kubernetes-src.tar.gz"

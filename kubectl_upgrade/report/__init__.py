@@ -1,1 +1,1 @@
-"""Reports of runs and reviews of plans, as Markdown, HTML and JSON."""
+"""Reports what a run has done: its progress, its summary, and its report."""

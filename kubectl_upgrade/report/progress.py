@@ -17,7 +17,7 @@ from kubectl_upgrade.engine.run_state.events import (
 )
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import stages_of
-from kubectl_upgrade.report.durations import DurationEstimate
+from kubectl_upgrade.review.durations import DurationEstimate
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Target
 

@@ -17,9 +17,9 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.changes import changes
-from kubectl_upgrade.report.review import review
-from kubectl_upgrade.report.stage_details import stages
+from kubectl_upgrade.review.first_screen import review
+from kubectl_upgrade.review.plan_diff import changes
+from kubectl_upgrade.review.stage_details import stages
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state.journal import JournalFile

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.node_changes import change_lines, node_changes
+from kubectl_upgrade.review.node_changes import change_lines, node_changes
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "plans/three-control-planes.yaml"

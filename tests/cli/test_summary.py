@@ -10,9 +10,9 @@ from kubectl_upgrade.cli.terminal.summary import print_summary, result_lines, ti
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import Entry
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.times import NodeTimes
 from kubectl_upgrade.simulation.sample import sample

@@ -9,7 +9,7 @@ from kubectl_upgrade.cli.applying.perform import confirmation
 from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.planfile.summary.node_versions import node_versions
-from kubectl_upgrade.report.estimate import estimate
+from kubectl_upgrade.review.estimate import estimate
 from kubectl_upgrade.simulation.sample import add_worker, sample
 from tests.cli.operator_shell import FROM, TO, plan, run, simulated_cluster
 from tests.support import golden

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings import warnings_of
 
 TEXT = (Path(__file__).parents[1] / "data/released/eb7128cc/plans/policy-upgrade.yaml").read_text()
 WAIVER = 'waivers:\n- {check: etcd-quota, reason: accepted, until: "2099-12-31"}\n'

@@ -15,7 +15,7 @@ from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.retired import require_no_retired_steps
 from kubectl_upgrade.planfile.schema import validate
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.changes import changes
+from kubectl_upgrade.review.plan_diff import changes
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.plan_edits import PLANS
 

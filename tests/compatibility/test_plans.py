@@ -8,7 +8,7 @@ import pytest
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.schema import validate
 from kubectl_upgrade.repair.plans.schema import validate_any
-from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from tests.cli.operator_shell import run
 from tests.compatibility.samples import RELEASES, SAMPLES, releases_with, sample_name
 

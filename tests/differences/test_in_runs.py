@@ -14,10 +14,10 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.differences import diff_lines, notes
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample

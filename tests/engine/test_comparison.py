@@ -8,7 +8,7 @@ import pytest
 
 from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot, shorten_snapshot
 from kubectl_upgrade.model.run import journal_event
-from kubectl_upgrade.report.as_json import json_of
+from kubectl_upgrade.report.formats.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.workloads import workload_sections
 from kubectl_upgrade.simulation.api_paths import POD_SETS, PODS

@@ -10,7 +10,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.report.plan_warnings.safeguards import missing_safeguards
+from kubectl_upgrade.review.plan_warnings.safeguards import missing_safeguards
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden

@@ -18,8 +18,8 @@ from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.run.downtime import Downtime
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Maintenance
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden, harm

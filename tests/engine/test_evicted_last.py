@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.report.departures import departures
+from kubectl_upgrade.review.departures import departures
 from kubectl_upgrade.simulation.api_paths import BUDGETS
 from tests.support import harm
 from tests.support.add_ons import add_pdb, repeat

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation import objects
 from tests.support import golden, harm, machine_deployments

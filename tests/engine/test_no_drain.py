@@ -11,7 +11,7 @@ from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planfile.plan import planned_steps
 from kubectl_upgrade.planfile.stages.targets import upgraded_undrained
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.first_screen import review
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode

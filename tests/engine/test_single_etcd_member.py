@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.selection.etcd import choose_etcd_tags
-from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from tests.support import golden

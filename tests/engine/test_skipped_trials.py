@@ -8,9 +8,9 @@ from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.run.tagged_lines import Tag
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.operating_system import node_rows
 from kubectl_upgrade.report.run_report import run_report_of
 from tests.support.preparation import prepared

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.report.departures import departures
+from kubectl_upgrade.review.departures import departures
 from kubectl_upgrade.simulation import objects
 from kubectl_upgrade.simulation.admission import Webhook
 from kubectl_upgrade.simulation.api_paths import BUDGETS, DEPLOYMENTS, REPLICA_SETS

@@ -3,7 +3,7 @@
 import pytest
 
 from kubectl_upgrade.planner.options import Selection
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.simulation.faults import Fault
 from tests.support import harm
 from tests.support.drains import options, small

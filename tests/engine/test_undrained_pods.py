@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.operations.plan import plan_rollback
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden

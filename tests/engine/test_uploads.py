@@ -14,8 +14,8 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.inventory import control_plane_entry
 from kubectl_upgrade.planner.options import Maintenance, Selection
-from kubectl_upgrade.report.downloads import Downloads
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.downloads import Downloads
+from kubectl_upgrade.review.first_screen import review
 from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.faults import Fault

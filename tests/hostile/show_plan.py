@@ -3,8 +3,8 @@
 from kubectl_upgrade.cli.views.plan_review import review_text
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.review import review
-from kubectl_upgrade.report.stage_details import stages
+from kubectl_upgrade.review.first_screen import review
+from kubectl_upgrade.review.stage_details import stages
 
 NAME = "p.yaml"
 

@@ -17,7 +17,7 @@ from kubectl_upgrade.documents.codec import decoder, encode, fields_of, members
 from kubectl_upgrade.model.plan.types import Text
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep, StepEntry
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.stage_details import stages
+from kubectl_upgrade.review.stage_details import stages
 from kubectl_upgrade.steps import STEPS
 from tests.hostile.__main__ import CORPUS
 from tests.hostile.mutations import mutated_plans

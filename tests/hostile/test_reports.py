@@ -7,9 +7,9 @@ from hypothesis import given, strategies
 from markdown_it import MarkdownIt
 
 from kubectl_upgrade.planfile.read import load_checked
-from kubectl_upgrade.report.elements import document, tag
-from kubectl_upgrade.report.review import review
-from kubectl_upgrade.report.review_markdown import review_markdown
+from kubectl_upgrade.report.formats.html_elements import document, tag
+from kubectl_upgrade.review.as_markdown import review_markdown
+from kubectl_upgrade.review.first_screen import review
 from kubectl_upgrade.text.formatting import escape_for_terminal
 from kubectl_upgrade.text.markdown import block, collapsible_block, escape_markdown, table
 from tests.hostile.payloads import payloads

@@ -9,8 +9,8 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planner.check_context import context_of_plan
-from kubectl_upgrade.report.durations import DurationEstimate
 from kubectl_upgrade.report.times import kind_of
+from kubectl_upgrade.review.durations import DurationEstimate
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import REGISTERED, Step, step
 from kubectl_upgrade.steps.maintenance.operating_system import RebootNode

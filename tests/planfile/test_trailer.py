@@ -12,8 +12,8 @@ from kubectl_upgrade.documents.packing import pack, unpack
 from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.first_screen import review
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from tests.support.plan_edits import PLANS
 
 TEXT = (PLANS / "canary-and-window.yaml").read_text()

@@ -13,7 +13,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import LabelPool, PoolLimits, PoolOptions, Selection
-from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from kubectl_upgrade.rules import may_skip_drain
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.components.kubelet import ReplaceKubelet

@@ -10,7 +10,7 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.check_context import context_of_plan
-from kubectl_upgrade.report.departures import departures
+from kubectl_upgrade.review.departures import departures
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support import golden

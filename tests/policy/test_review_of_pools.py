@@ -10,8 +10,8 @@ from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.first_screen import review
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
 from tests.support.label_pools import labelled, policy_choices

@@ -13,7 +13,7 @@ from kubectl_upgrade.repair.diagnosis.findings import Check
 from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
 from kubectl_upgrade.repair.plans.schema import PUBLISHED, schema_text
 from kubectl_upgrade.repair.plans.steps import STEPS
-from kubectl_upgrade.report.repair_review import repair_review
+from kubectl_upgrade.review.repair_review import repair_review
 from tests.repair.model import BACKUP, START, Cluster
 from tests.repair.world import WAIVERS, Site
 from tests.support import golden

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.first_screen import review
 from tests.support import golden, harm
 from tests.support.drains import options, small
 from tests.support.health_gate import pods_of

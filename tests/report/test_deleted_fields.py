@@ -20,7 +20,7 @@ from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.schema import PUBLISHED
-from kubectl_upgrade.report.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from tests.support.plan_edits import PLANS, RiskyEdit
 
 KINDS = json.loads(PUBLISHED.read_text())["$defs"]

@@ -10,8 +10,8 @@ from kubectl_upgrade.planfile.invariants import check
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.departures import departures
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.departures import departures
+from kubectl_upgrade.review.first_screen import review
 from tests.compatibility.samples import RELEASES
 from tests.support import golden
 

@@ -15,9 +15,9 @@ from kubectl_upgrade.planfile.edits.trailer import COPIED, trailer_lines
 from kubectl_upgrade.planfile.plan import After, Plan, PlannedStep, Stage
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.plan_warnings.edits import edit_warnings
-from kubectl_upgrade.report.plan_warnings.harmless import MAY_DECREASE, MAY_INCREASE, SAFEST
+from kubectl_upgrade.review.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings.edits import edit_warnings
+from kubectl_upgrade.review.plan_warnings.harmless import MAY_DECREASE, MAY_INCREASE, SAFEST
 from kubectl_upgrade.steps import STEPS
 from tests.support.plan_edits import PLANS, RiskyEdit, setting
 from tests.support.stages import stage_named, without_stages

@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.planner.passes.hooks import with_hooks
-from kubectl_upgrade.report.plan_warnings.empty_soaks import empty_soaks
+from kubectl_upgrade.review.plan_warnings.empty_soaks import empty_soaks
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
 from tests.support import golden

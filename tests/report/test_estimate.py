@@ -15,9 +15,9 @@ from kubectl_upgrade.model.run.journal_entry import Entry, encode_entry
 from kubectl_upgrade.model.run.journal_event import StepDone
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.estimate import estimate, estimate_beside_review
 from kubectl_upgrade.report.progress import ProgressTracker
-from kubectl_upgrade.report.review import review
+from kubectl_upgrade.review.estimate import estimate, estimate_beside_review
+from kubectl_upgrade.review.first_screen import review
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden

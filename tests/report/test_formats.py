@@ -10,10 +10,10 @@ from importlib import resources
 import pytest
 
 from kubectl_upgrade.planfile.plan import Waiver
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
-from kubectl_upgrade.report.timeline import LEGEND
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.timeline import LEGEND
 from kubectl_upgrade.text.formatting import duration
 from kubectl_upgrade.text.markdown import block, escape_markdown
 from tests.support import golden
@@ -103,7 +103,7 @@ def test_durations_are_readable(seconds: float, original: str) -> None:
 
 
 def test_the_legend_explains_every_colour_of_the_timeline():
-    style = (resources.files("kubectl_upgrade.report") / "report.css").read_text()
+    style = (resources.files("kubectl_upgrade.report.formats") / "report.css").read_text()
     filled = set(re.findall(r"^(?:rect)?\.(\w+) \{ fill:", style, re.MULTILINE))
     assert filled == {kind for kind, _ in LEGEND}
     assert filled <= set(re.findall(r"\.(\w+) \{[^}]*background:", style))

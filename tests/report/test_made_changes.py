@@ -10,9 +10,9 @@ import yaml
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of, yaml_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of, yaml_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import change_sections, impact_sections
 from kubectl_upgrade.simulation.faults import Fault

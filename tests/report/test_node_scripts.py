@@ -10,7 +10,7 @@ from kubectl_upgrade.package_families import FAMILIES
 from kubectl_upgrade.repair.plans import steps as repair_steps
 from kubectl_upgrade.repair.plans.plan import RepairStage
 from kubectl_upgrade.repair.plans.plan_file import load_any
-from kubectl_upgrade.report.node_scripts import node_scripts
+from kubectl_upgrade.review.node_scripts import node_scripts
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT

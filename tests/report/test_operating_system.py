@@ -3,9 +3,9 @@
 import json
 
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.report.as_html import html_of
+from kubectl_upgrade.report.formats.as_html import html_of
 from tests.report.browser import Browser
 from tests.support.simulated_runs import SimulatedRun
 

@@ -14,9 +14,9 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.plan_warnings.base import KINDS
-from kubectl_upgrade.report.plan_warnings.outdated_findings import PROMISES
+from kubectl_upgrade.review.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings.base import KINDS
+from kubectl_upgrade.review.plan_warnings.outdated_findings import PROMISES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator

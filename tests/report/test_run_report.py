@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.run_state.history import JournalState
-from kubectl_upgrade.report.as_html import html_of
-from kubectl_upgrade.report.as_json import json_of
-from kubectl_upgrade.report.as_markdown import markdown_of
 from kubectl_upgrade.report.availability import availability_lines, not_measured
+from kubectl_upgrade.report.formats.as_html import html_of
+from kubectl_upgrade.report.formats.as_json import json_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import has_not_ended, interruptions
 from kubectl_upgrade.report.run_summary import needing_attention as failed_targets

@@ -5,7 +5,7 @@ import json
 from collections import Counter
 from contextlib import asynccontextmanager
 
-from kubectl_upgrade.report.as_json import json_of
+from kubectl_upgrade.report.formats.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.simulation.api_paths import PODS
 from tests.support.apps import timestamp

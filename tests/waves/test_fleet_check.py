@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.facts.gather import gather
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.report.fleet_check import check_from_facts, support_of
+from kubectl_upgrade.review.fleet.check import check_from_facts, support_of
 from kubectl_upgrade.rules import known_minors
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world

@@ -11,7 +11,7 @@ from kubectl_upgrade.planfile.plan import PreflightEntry
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.report.groups import Groups, without_names
+from kubectl_upgrade.review.fleet.groups import Groups, without_names
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.text.formatting import some_of
 from tests.cli.program import run_program

@@ -55,7 +55,7 @@ async def perform(
 async def _estimate(world: World, ready: ReadyPlan) -> Estimate:
     """Estimate what is left of the run. A resumed run also learns from its own steps."""
     from kubectl_upgrade.engine.run_state.history import JournalState
-    from kubectl_upgrade.report.estimate import estimate
+    from kubectl_upgrade.review.estimate import estimate
 
     this_run = await ready.journal.entries() if ready.journal else ()
     previous_run = await world.state.last_run(ready.plan.cluster.uid)
@@ -82,7 +82,7 @@ def confirmation(ready: ReadyPlan, context: str, expected: Estimate, limits: Lim
     """What the operator reads before typing `yes`."""
     from kubectl_upgrade.planfile.summary.overview import node_counts
     from kubectl_upgrade.planfile.summary.pool_overview import window_row
-    from kubectl_upgrade.report.plan_warnings.risks import risks
+    from kubectl_upgrade.review.plan_warnings.risks import risks
 
     plan = ready.plan
     name = f"{plan.cluster.name} (context {context})" if context else plan.cluster.name

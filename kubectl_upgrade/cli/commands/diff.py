@@ -43,7 +43,7 @@ def diff(
         lines = wait_for(world, find_drift(world, plan))
         same = "the cluster has not changed since the plan was created"
     else:
-        from kubectl_upgrade.report.changes import changes
+        from kubectl_upgrade.review.plan_diff import changes
 
         newer = load_plan(other)
         if newer.cluster.uid != plan.cluster.uid:

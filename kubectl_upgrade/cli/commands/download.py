@@ -42,7 +42,7 @@ def download(
     from kubectl_upgrade.downloader.fill import Sources, fill_directory
     from kubectl_upgrade.downloader.image_tags import published_image_tags
     from kubectl_upgrade.downloader.images import find_skopeo
-    from kubectl_upgrade.report.downloads import Downloads
+    from kubectl_upgrade.review.downloads import Downloads
     from kubectl_upgrade.rules import images_with
     from kubectl_upgrade.world.downloads_directory import index_digest
     from kubectl_upgrade.world.local_kubeadm import default_image_tags

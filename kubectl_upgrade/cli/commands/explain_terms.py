@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kubectl_upgrade.cli.manual import definitions
 from kubectl_upgrade.cli.policy.schema import schema as policy_schema
 from kubectl_upgrade.planfile.schema import schema as plan_schema
-from kubectl_upgrade.report.plan_warnings.base import REFUSED
+from kubectl_upgrade.review.plan_warnings.base import REFUSED
 from kubectl_upgrade.steps import STEPS
 
 

@@ -87,7 +87,7 @@ def plan(
         from kubectl_upgrade.cli.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
         from kubectl_upgrade.planner.pools.undrained import no_drain_offer
-        from kubectl_upgrade.report.estimate import estimate_beside_review
+        from kubectl_upgrade.review.estimate import estimate_beside_review
 
         print_choices(checked)
         print_check_results(checked.check_results)

@@ -112,12 +112,12 @@ def _show_plan(
     from kubectl_upgrade.planfile.stages.targets import node_targets
     from kubectl_upgrade.repair.plans.plan import RepairPlan
     from kubectl_upgrade.repair.plans.plan_file import load_any
-    from kubectl_upgrade.report.node_changes import node_changes
-    from kubectl_upgrade.report.repair_review import repair_review, repair_stages
-    from kubectl_upgrade.report.review import review
-    from kubectl_upgrade.report.review_json import review_data
-    from kubectl_upgrade.report.review_markdown import review_markdown
-    from kubectl_upgrade.report.stage_details import stages
+    from kubectl_upgrade.review.as_json import review_data
+    from kubectl_upgrade.review.as_markdown import review_markdown
+    from kubectl_upgrade.review.first_screen import review
+    from kubectl_upgrade.review.node_changes import node_changes
+    from kubectl_upgrade.review.repair_review import repair_review, repair_stages
+    from kubectl_upgrade.review.stage_details import stages
 
     data = plan_bytes(file)
     plan = load_any(data, name_of(file), for_review=True)
@@ -166,7 +166,7 @@ def _show_wave(
 
 
 def _changes(plan: Plan, node: str) -> Iterator[str]:
-    from kubectl_upgrade.report.node_changes import LEGEND, change_lines, node_changes
+    from kubectl_upgrade.review.node_changes import LEGEND, change_lines, node_changes
 
     for changes in node_changes(plan, node):
         yield ""
@@ -186,7 +186,7 @@ def _hooks(plan: Plan, flag: Path | None, *, text: bool) -> Iterator[str]:
 
 
 def _print_scripts(plans: Iterable[Plan | RepairPlan], node: str = "") -> None:
-    from kubectl_upgrade.report.node_scripts import node_scripts
+    from kubectl_upgrade.review.node_scripts import node_scripts
 
     scripts = {path: script for plan in plans for path, script in node_scripts(plan, node).items()}
     for path, script in scripts.items():

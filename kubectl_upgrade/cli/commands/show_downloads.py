@@ -12,7 +12,7 @@ from kubectl_upgrade.cli.waves.directory import read_wave
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.repair.plans.plan import RepairPlan
 from kubectl_upgrade.repair.plans.plan_file import load_any
-from kubectl_upgrade.report.downloads import Downloads, binary_url
+from kubectl_upgrade.review.downloads import Downloads, binary_url
 from kubectl_upgrade.world.local_kubeadm import default_image_tags
 
 

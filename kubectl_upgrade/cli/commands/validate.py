@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Member
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.repair.plans.plan import RepairPlan
-    from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+    from kubectl_upgrade.review.plan_warnings.base import PlanWarning
     from kubectl_upgrade.world import Json
 
 _PLAN_AGAIN = "fix the cause and plan again, or waive the check with `plan --waive`"
@@ -72,7 +72,7 @@ def validate(
 
 def _allowed(names: list[str], *, strict: bool) -> frozenset[str]:
     """The values of --allow. Raises UsageError for one that could have no effect."""
-    from kubectl_upgrade.report.plan_warnings.base import KINDS, REFUSED
+    from kubectl_upgrade.review.plan_warnings.base import KINDS, REFUSED
 
     if names and not strict:
         raise UsageError("--allow has no effect without --strict", fix="add --strict")
@@ -142,8 +142,8 @@ def _directory(directory: Path, allowed: frozenset[str]) -> tuple[Json, list[str
 def _result(name: str, plan: Plan | RepairPlan, data: bytes, allowed: frozenset[str]) -> Json:
     from kubectl_upgrade.planfile.plan import digest
     from kubectl_upgrade.repair.plans.plan import RepairPlan
-    from kubectl_upgrade.report.plan_warnings import warnings_of
-    from kubectl_upgrade.report.repair_review import repair_review
+    from kubectl_upgrade.review.plan_warnings import warnings_of
+    from kubectl_upgrade.review.repair_review import repair_review
 
     now = datetime.now(UTC)
     warnings = (

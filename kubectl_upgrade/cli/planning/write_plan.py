@@ -43,8 +43,8 @@ def print_plan(made: Plan, expected: Estimate | None = None) -> None:
     """Print the plan's cluster, versions and digest, and how long it may take: by default, going by the plan alone."""
     from kubectl_upgrade.planfile.plan import digest
     from kubectl_upgrade.planfile.summary.overview import node_counts, overview
-    from kubectl_upgrade.report.estimate import estimate
-    from kubectl_upgrade.report.plan_warnings.risks import risks
+    from kubectl_upgrade.review.estimate import estimate
+    from kubectl_upgrade.review.plan_warnings.risks import risks
 
     if any(entry.result == "blocker" for entry in made.preflight) and not made.hops:
         notify("the plan has no steps, because a check blocks (above)")

@@ -10,7 +10,7 @@ from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.plan.window import SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import known_minors, oldest_supported, rules_for
 from kubectl_upgrade.text.formatting import duration
 

@@ -10,7 +10,7 @@ from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Where
 from kubectl_upgrade.model.plan.window import DAY_SECONDS, SECONDS_BESIDE_DRAIN
 from kubectl_upgrade.planner.options import Options, PoolLimits
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.text.formatting import duration, several
 
 

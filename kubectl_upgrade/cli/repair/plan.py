@@ -23,7 +23,7 @@ from kubectl_upgrade.repair.local_clues import from_kubeconfig, with_known_nodes
 from kubectl_upgrade.repair.plans.plan import GONE, SNAPSHOT, GoneWaiver, RepairPlan
 from kubectl_upgrade.repair.plans.plan_file import write_repair
 from kubectl_upgrade.repair.plans.summary import repairs
-from kubectl_upgrade.report.repair_review import grouped_findings, repair_review
+from kubectl_upgrade.review.repair_review import grouped_findings, repair_review
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.world import World
 

@@ -9,8 +9,8 @@ from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.wrapping import wrap_text
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.report.review import Review
-    from kubectl_upgrade.report.stage_details import StageReview
+    from kubectl_upgrade.review.first_screen import Review
+    from kubectl_upgrade.review.stage_details import StageReview
 
 _STEPS = (
     "Steps (`explain STEP` describes each one, --node NODE lists what they change, and --text prints their scripts):"
@@ -36,7 +36,7 @@ def review_text(screen: Review, details: list[StageReview], *, verbose: bool, sc
 
 def first_screen(screen: Review, stream: TextIO) -> Iterator[str]:
     """The review without the steps, as lines for this stream."""
-    from kubectl_upgrade.report.review import DEPARTURES, FINDINGS
+    from kubectl_upgrade.review.first_screen import DEPARTURES, FINDINGS
 
     yield from wrap_text("", screen.title, stream)
     yield f"digest {screen.digest}"

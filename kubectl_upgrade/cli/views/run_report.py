@@ -21,9 +21,9 @@ class Form(Enum):
 
 def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
     """The report in the requested format. Raises UsageError if the run was killed before it wrote its plan."""
-    from kubectl_upgrade.report.as_html import html_of
-    from kubectl_upgrade.report.as_json import json_of, yaml_of
-    from kubectl_upgrade.report.as_markdown import markdown_of
+    from kubectl_upgrade.report.formats.as_html import html_of
+    from kubectl_upgrade.report.formats.as_json import json_of, yaml_of
+    from kubectl_upgrade.report.formats.as_markdown import markdown_of
     from kubectl_upgrade.report.run_report import run_report_of
     from kubectl_upgrade.report.skipped_trials import in_rehearsal
 

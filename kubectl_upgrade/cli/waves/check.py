@@ -20,7 +20,7 @@ from kubectl_upgrade.engine.run_state.api_reachable import require_api
 from kubectl_upgrade.model.errors import AccessError, PreflightError, UpgradeError, UsageError
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_gathered, gather_for_upgrade
-from kubectl_upgrade.report.fleet_check import ClusterCheck, check_from_facts, with_checks
+from kubectl_upgrade.review.fleet.check import ClusterCheck, check_from_facts, with_checks
 from kubectl_upgrade.rules import oldest_supported, rules_for
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 from kubectl_upgrade.text.redaction import redacted

@@ -40,7 +40,7 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply, needs_prepare
 from kubectl_upgrade.operations.wave_state import ClusterState
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.plan_warnings.risks import risks
+from kubectl_upgrade.review.plan_warnings.risks import risks
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.text.redaction import redacted
 

@@ -10,12 +10,8 @@ from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.cli.waves.directory import Wave, read_wave
-from kubectl_upgrade.report.fleet_overview import Shared, shared_findings, shared_warnings
-from kubectl_upgrade.report.groups import IGNORED, Group, Groups
-from kubectl_upgrade.report.node_changes import node_changes
-from kubectl_upgrade.report.review import Review, review
-from kubectl_upgrade.report.review_json import review_data
-from kubectl_upgrade.report.review_markdown import (
+from kubectl_upgrade.review.as_json import review_data
+from kubectl_upgrade.review.as_markdown import (
     apply_hint,
     change_blocks,
     join_within_limit,
@@ -23,7 +19,11 @@ from kubectl_upgrade.report.review_markdown import (
     step_blocks,
     warning_blocks,
 )
-from kubectl_upgrade.report.stage_details import StageReview, stages
+from kubectl_upgrade.review.first_screen import Review, review
+from kubectl_upgrade.review.fleet.groups import IGNORED, Group, Groups
+from kubectl_upgrade.review.fleet.overview import Shared, shared_findings, shared_warnings
+from kubectl_upgrade.review.node_changes import node_changes
+from kubectl_upgrade.review.stage_details import StageReview, stages
 from kubectl_upgrade.text.formatting import escape_for_terminal, several, some_of
 from kubectl_upgrade.text.markdown import collapsible_block, escape_markdown, table
 

@@ -16,7 +16,7 @@ from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Maintenance, Options, Selection
-from kubectl_upgrade.report.as_markdown import markdown_of
+from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.stages.targets import left_behind, stages_of, targets_of_hop
 from kubectl_upgrade.planfile.summary.overview import without_backup
 from kubectl_upgrade.planner.default_plan import default_plan
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd

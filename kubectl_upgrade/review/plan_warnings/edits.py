@@ -4,10 +4,10 @@ from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.planfile.edits.detect import Edit, Edits
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.edited_choices import edited_choices
-from kubectl_upgrade.report.plan_warnings.edited_facts import edited_facts
-from kubectl_upgrade.report.plan_warnings.omissions import omissions
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.edited_choices import edited_choices
+from kubectl_upgrade.review.plan_warnings.edited_facts import edited_facts
+from kubectl_upgrade.review.plan_warnings.omissions import omissions
 
 # madeBy has no effect, and a new waiver is a warning anyway
 _NO_WARNING = {Edit("madeBy", "changed"), Edit("waivers", "added")}

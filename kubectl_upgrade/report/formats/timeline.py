@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from xml.etree.ElementTree import Element
 
 from kubectl_upgrade.report.availability import longest_gap
-from kubectl_upgrade.report.elements import tag
+from kubectl_upgrade.report.formats.html_elements import tag
 from kubectl_upgrade.report.run_report import RunReport, TargetReport, Work
 from kubectl_upgrade.report.run_summary import UNFOLDED_NODES, format_time, total_time
 from kubectl_upgrade.report.times import kind_of

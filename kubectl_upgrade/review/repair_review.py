@@ -8,9 +8,9 @@ from kubectl_upgrade.planfile.plan import PreflightEntry, digest
 from kubectl_upgrade.repair.plans.plan import HOP, MEMBERS, RepairPlan, Restore
 from kubectl_upgrade.repair.plans.steps import STEPS, Call, action_of
 from kubectl_upgrade.repair.plans.summary import repairs
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.review import Review
-from kubectl_upgrade.report.stage_details import StageReview, StepDetail
+from kubectl_upgrade.review.first_screen import Review
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.stage_details import StageReview, StepDetail
 from kubectl_upgrade.text.formatting import duration, some_of
 
 _TARGETS = {"source": "the node with the newest intact copy", "others": "the other control plane nodes"}

@@ -10,11 +10,11 @@ from kubectl_upgrade.planfile.edits.detect import stages_by_part
 from kubectl_upgrade.planfile.edits.trailer import OPTIONS
 from kubectl_upgrade.planfile.plan import After, Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import stages_of
-from kubectl_upgrade.report.changes import Change, changes_in_stage, in_words
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.harmless import is_harmless
-from kubectl_upgrade.report.plan_warnings.omissions import abandoned_nodes, contents_of, is_reported_missing
-from kubectl_upgrade.report.plan_warnings.risks import SHORT_SECONDS, risks
+from kubectl_upgrade.review.plan_diff import Change, changes_in_stage, in_words
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.harmless import is_harmless
+from kubectl_upgrade.review.plan_warnings.omissions import abandoned_nodes, contents_of, is_reported_missing
+from kubectl_upgrade.review.plan_warnings.risks import SHORT_SECONDS, risks
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.text.formatting import some_of

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubectl_upgrade.report.plan_warnings.base import KINDS
-from kubectl_upgrade.report.review import Review
+from kubectl_upgrade.review.first_screen import Review
+from kubectl_upgrade.review.plan_warnings.base import KINDS
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
 _NAMED = 100

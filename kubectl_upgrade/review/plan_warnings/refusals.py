@@ -11,7 +11,7 @@ from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
 from kubectl_upgrade.planfile.retired import retired_steps
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.text.formatting import some_of

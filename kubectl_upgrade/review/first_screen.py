@@ -8,11 +8,11 @@ from kubectl_upgrade.checks.grouping import FindingText, with_their_nodes
 from kubectl_upgrade.planfile.edits.detect import Edits, find_edits
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry, digest
 from kubectl_upgrade.planfile.summary.overview import overview, title
-from kubectl_upgrade.report.departures import Departure, departures
-from kubectl_upgrade.report.estimate import estimate
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.outdated_findings import missing_step
+from kubectl_upgrade.review.departures import Departure, departures
+from kubectl_upgrade.review.estimate import estimate
+from kubectl_upgrade.review.plan_warnings import warnings_of
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.outdated_findings import missing_step
 from kubectl_upgrade.text.formatting import several, some_of
 
 DEPARTURES = "Differences from the default plan"

@@ -5,12 +5,12 @@ from datetime import date
 
 from kubectl_upgrade.planfile.edits.detect import find_edits
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.edits import edit_warnings
-from kubectl_upgrade.report.plan_warnings.outdated_findings import outdated_findings
-from kubectl_upgrade.report.plan_warnings.refusals import refusals
-from kubectl_upgrade.report.plan_warnings.risks import risks, waivers
-from kubectl_upgrade.report.plan_warnings.safeguards import missing_safeguards
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.edits import edit_warnings
+from kubectl_upgrade.review.plan_warnings.outdated_findings import outdated_findings
+from kubectl_upgrade.review.plan_warnings.refusals import refusals
+from kubectl_upgrade.review.plan_warnings.risks import risks, waivers
+from kubectl_upgrade.review.plan_warnings.safeguards import missing_safeguards
 
 
 def warnings_of(plan: Plan, file: bytes, today: date) -> tuple[PlanWarning, ...]:

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from kubectl_upgrade.planfile.edits.detect import Edit, EditedEntry
 from kubectl_upgrade.planfile.edits.trailer import COPIED, Original
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.report.changes import in_words
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_diff import in_words
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.text.formatting import some_of
 
 # madeBy has no effect, and `edited_choices` covers the others

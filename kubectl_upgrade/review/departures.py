@@ -5,7 +5,7 @@ from typing import Literal, NamedTuple
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.write import step_titles
 from kubectl_upgrade.planner.default_plan import default_plan
-from kubectl_upgrade.report.changes import Change, field_changes, in_words, stage_changes
+from kubectl_upgrade.review.plan_diff import Change, field_changes, in_words, stage_changes
 from kubectl_upgrade.steps import STEPS
 
 _SIGNS = {"added": "+", "removed": "-", "changed": "~"}

@@ -7,8 +7,8 @@ from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets
 from kubectl_upgrade.planfile.stages.targets import left_behind, stages_of, upgraded_undrained
 from kubectl_upgrade.planfile.summary.overview import without_backup
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.empty_soaks import empty_soaks
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.empty_soaks import empty_soaks
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from kubectl_upgrade.steps.draining.drain import DrainNode

@@ -18,8 +18,8 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, PoolNode
 from kubectl_upgrade.planfile.edits.detect import find_edits
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.stages.targets import node_targets
-from kubectl_upgrade.report.plan_warnings import warnings_of
-from kubectl_upgrade.report.sizes import remove_size
+from kubectl_upgrade.review.fleet.sizes import remove_size
+from kubectl_upgrade.review.plan_warnings import warnings_of
 from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Json
 

@@ -8,7 +8,7 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
-from kubectl_upgrade.report.changes import in_words
+from kubectl_upgrade.review.plan_diff import in_words
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.targets import Target, WholeCluster

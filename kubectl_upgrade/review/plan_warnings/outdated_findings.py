@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from kubectl_upgrade.planfile.plan import Plan, PreflightEntry
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.steps.components.etcd import PullEtcd

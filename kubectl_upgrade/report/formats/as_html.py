@@ -12,7 +12,8 @@ from kubectl_upgrade import full_version
 from kubectl_upgrade.differences.summary import Differences
 from kubectl_upgrade.report.availability import longest_gap, not_measured
 from kubectl_upgrade.report.differences import ABOUT, notes, title
-from kubectl_upgrade.report.elements import document, tag
+from kubectl_upgrade.report.formats.html_elements import document, tag
+from kubectl_upgrade.report.formats.timeline import LEGEND, NOTES, timeline
 from kubectl_upgrade.report.operating_system import NODE_COLUMNS, PACKAGE_COLUMNS, node_rows, packages
 from kubectl_upgrade.report.run_report import Apply, RunReport, TargetReport
 from kubectl_upgrade.report.run_summary import (
@@ -35,7 +36,6 @@ from kubectl_upgrade.report.run_summary import (
     total_time,
     working_seconds,
 )
-from kubectl_upgrade.report.timeline import LEGEND, NOTES, timeline
 from kubectl_upgrade.report.times import TIMES_TITLE, NodeTimes
 from kubectl_upgrade.text.formatting import duration, several
 
@@ -45,7 +45,7 @@ _NOT_ENDED = " shows whether this run is still in progress. If it is not, run ap
 
 def html_of(report: RunReport) -> str:
     """The report as an HTML page."""
-    style = (resources.files("kubectl_upgrade.report") / "report.css").read_text()
+    style = (resources.files("kubectl_upgrade.report.formats") / "report.css").read_text()
     allowed = b64encode(sha256(style.encode()).digest()).decode()
     policy = f"default-src 'none'; style-src 'sha256-{allowed}'; base-uri 'none'; form-action 'none'"
     cluster = report.plan.cluster

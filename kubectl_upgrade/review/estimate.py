@@ -12,7 +12,7 @@ from kubectl_upgrade.model.run.journal_entry import decode_entries
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import StageTarget, stages_of
-from kubectl_upgrade.report.durations import GATE, DurationEstimate
+from kubectl_upgrade.review.durations import GATE, DurationEstimate
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.etcd import BackupEtcd, PullEtcd
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.planfile.plan import Plan, Stage
 from kubectl_upgrade.planner.applications import is_emptied_by_drain, soaks_of
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
 from kubectl_upgrade.steps.hooks import AfterUncordon
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import some_of

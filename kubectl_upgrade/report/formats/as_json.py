@@ -9,8 +9,8 @@ from typing import Any
 from kubectl_upgrade import full_version
 from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.documents.yaml_writer import write_yaml
-from kubectl_upgrade.report.review_json import nodes_left_behind
 from kubectl_upgrade.report.run_report import RunReport
+from kubectl_upgrade.review.as_json import nodes_left_behind
 
 
 def json_of(report: RunReport) -> str:

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
-from kubectl_upgrade.report.node_changes import LEGEND, NodeChanges, change_lines
-from kubectl_upgrade.report.review import DEPARTURES, FINDINGS, Review
-from kubectl_upgrade.report.stage_details import StageReview
+from kubectl_upgrade.review.first_screen import DEPARTURES, FINDINGS, Review
+from kubectl_upgrade.review.node_changes import LEGEND, NodeChanges, change_lines
+from kubectl_upgrade.review.stage_details import StageReview
 from kubectl_upgrade.text.formatting import escape_for_terminal, some_of
 from kubectl_upgrade.text.markdown import block, collapsible_block, escape_markdown, table
 

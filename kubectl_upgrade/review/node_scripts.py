@@ -8,7 +8,7 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import node_targets, stages_of
 from kubectl_upgrade.repair.plans import steps as repair_steps
 from kubectl_upgrade.repair.plans.plan import RepairPlan
-from kubectl_upgrade.report.repair_review import repair_stages
+from kubectl_upgrade.review.repair_review import repair_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT
 from kubectl_upgrade.steps.targets import WholeCluster

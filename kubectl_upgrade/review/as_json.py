@@ -7,9 +7,9 @@ from kubectl_upgrade.documents.codec import encode
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.repair.plans.plan import RepairPlan
-from kubectl_upgrade.report.node_changes import NodeChanges, node_changes
-from kubectl_upgrade.report.review import Review
-from kubectl_upgrade.report.stage_details import StageReview
+from kubectl_upgrade.review.first_screen import Review
+from kubectl_upgrade.review.node_changes import NodeChanges, node_changes
+from kubectl_upgrade.review.stage_details import StageReview
 from kubectl_upgrade.world import Json
 
 

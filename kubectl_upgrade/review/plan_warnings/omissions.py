@@ -4,8 +4,8 @@ from collections.abc import Collection, Iterator
 
 from kubectl_upgrade.planfile.plan import Plan, PoolTargets, Stage
 from kubectl_upgrade.planfile.stages.targets import left_behind, stages_of
-from kubectl_upgrade.report.plan_warnings.base import PlanWarning
-from kubectl_upgrade.report.plan_warnings.safeguards import removed_step
+from kubectl_upgrade.review.plan_warnings.base import PlanWarning
+from kubectl_upgrade.review.plan_warnings.safeguards import removed_step
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.components.etcd import BackupEtcd
 

@@ -1,0 +1,1 @@
+"""Reviews and checks many clusters at once."""
