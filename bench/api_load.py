@@ -20,13 +20,14 @@ from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation import loop, objects
-from kubectl_upgrade.simulation.api import SimulatedApi
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, NAMESPACES, PODS
+from kubectl_upgrade.simulation import loop
+from kubectl_upgrade.simulation.client.api import SimulatedApi
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.workloads import READY_AFTER, Workloads
 from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS, NAMESPACES, PODS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.workloads import READY_AFTER, Workloads
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json
 

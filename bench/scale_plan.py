@@ -13,9 +13,9 @@ from bench.scale.control_plane import KWOK_LOG, ControlPlane, build, run_control
 from bench.scale.fill import fill
 from bench.scale.plan_once import FROM
 from bench.upgrade.commits import REPOSITORY, source_of
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, NODES, PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, NODES, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import RealClock
 from tests.lab.cache import Cache

@@ -20,9 +20,9 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import LabelPool, Options, PoolLimits, PoolOptions
 from kubectl_upgrade.simulation import loop
-from kubectl_upgrade.simulation.api_paths import NODES
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled, parse_fault
+from kubectl_upgrade.simulation.resources.api_paths import NODES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state.journal import journal_line

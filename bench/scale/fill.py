@@ -8,7 +8,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from bench.scale.control_plane import ControlPlane
-from kubectl_upgrade.simulation.api_paths import (
+from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.status import copy_with_status
+from kubectl_upgrade.simulation.resources.api_paths import (
     BUDGETS,
     CONFIG_MAPS,
     DAEMON_SETS,
@@ -18,8 +20,6 @@ from kubectl_upgrade.simulation.api_paths import (
     PODS,
     RESOURCES,
 )
-from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.status import copy_with_status
 from kubectl_upgrade.world import Json
 from tests.lab.errors import LabError
 

@@ -9,10 +9,10 @@ from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
-from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.client.process import Client
+from kubectl_upgrade.simulation.client.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import add_worker, sample
-from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.world import FactOutput, Machine, RealClock, World
 from kubectl_upgrade.world.api.client import KubernetesCluster
 from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions

@@ -8,16 +8,17 @@ from typing import Any
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import identity, objects
-from kubectl_upgrade.simulation.admission import Admission
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, NODES, PODS
+from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.configuration import Configuration
 from kubectl_upgrade.simulation.faults import Faults, UnplannedError
 from kubectl_upgrade.simulation.interfaces import Landed, MachineControllers, PodControllers, Process
 from kubectl_upgrade.simulation.node import ActionRecord, Node
 from kubectl_upgrade.simulation.releases import NEWEST_PATCH
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.admission import Admission
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, NODES, PODS
+from kubectl_upgrade.simulation.resources.store import Store
 from kubectl_upgrade.simulation.state import Folder
-from kubectl_upgrade.simulation.store import Store
 from kubectl_upgrade.world import HookCall, Json
 
 # in the lab, a Node stayed Ready for about 40 s after its kubelet had died

@@ -5,7 +5,7 @@ from typing import Protocol
 
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation.api_paths import Location
+from kubectl_upgrade.simulation.resources.api_paths import Location
 from kubectl_upgrade.world import Json
 
 

@@ -205,7 +205,9 @@ class Health:
 
 @dataclass(slots=True, kw_only=True, eq=False)
 class Node(NodeWithHelper):
-    """One machine. Its Node object is in the API's store; status.py derives that object's status from here."""
+    """One machine. Its Node object is in the API's store; controllers/status.py derives that object's status from
+    here.
+    """
 
     address: str
     control_plane: bool

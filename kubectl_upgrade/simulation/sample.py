@@ -8,14 +8,22 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.simulation import identity, objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, LEASES, NAMESPACES
+from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.configuration import Configuration
-from kubectl_upgrade.simulation.machines import Machines
+from kubectl_upgrade.simulation.controllers.machines import Machines
+from kubectl_upgrade.simulation.controllers.workloads import Workloads
 from kubectl_upgrade.simulation.node import Node, SavedState, StaticPod, new_node
 from kubectl_upgrade.simulation.releases import COMPONENTS, RELEASES
-from kubectl_upgrade.simulation.workloads import Workloads
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import (
+    BUDGETS,
+    CONFIG_MAPS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    LEASES,
+    NAMESPACES,
+)
 
 # Addresses reserved for documentation (RFC 5737) and, for samples with thousands of workers, for benchmarks (RFC 2544):
 # a command that is given an example plan cannot reach a real machine.

@@ -5,12 +5,12 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta
 
-from kubectl_upgrade.simulation.api import SimulatedApi
-from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.client.api import SimulatedApi
+from kubectl_upgrade.simulation.client.hooks import SimulatedHooks
+from kubectl_upgrade.simulation.client.process import Client
+from kubectl_upgrade.simulation.client.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Point
-from kubectl_upgrade.simulation.hooks import SimulatedHooks
-from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.state import Folder, MemoryState
 from kubectl_upgrade.world import World
 

@@ -11,8 +11,8 @@ from bench import __main__ as program
 from bench import api_load, scale_apply
 from bench.figures import median_seconds, print_figure, run_measured
 from bench.scale.fill import collection_path, furnish_node, furnish_pod
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, NODES, PODS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, NODES, PODS
 
 
 def test_a_figure_is_a_json_line(capsys: pytest.CaptureFixture[str]) -> None:

@@ -11,8 +11,8 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.rules.add_ons import known_add_ons, recognise
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, REPLICA_SETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, REPLICA_SETS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden

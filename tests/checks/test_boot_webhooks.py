@@ -8,7 +8,7 @@ import pytest
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden, harm
 from tests.support.health_gate import pods_of

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.simulation.api_paths import NAMESPACES
+from kubectl_upgrade.simulation.resources.api_paths import NAMESPACES
 from tests.support import harm
 from tests.support.drains import small
 from tests.support.health_gate import pods_of

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.run_summary import record_lines
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
-from kubectl_upgrade.simulation.rollouts import deployment_changed
+from kubectl_upgrade.simulation.controllers.rollouts import deployment_changed
+from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.checks import findings_of, with_add_ons

@@ -1,6 +1,6 @@
 """Unready pods of the CNI plugin, kube-proxy and CoreDNS, in simulated clusters."""
 
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS
 from tests.support import golden, harm
 from tests.support.drains import small
 from tests.support.health_gate import pods_of

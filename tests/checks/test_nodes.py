@@ -19,8 +19,8 @@ from kubectl_upgrade.planfile.drift.expected import Progress
 from kubectl_upgrade.planner.make_plan import make_plan
 from kubectl_upgrade.planner.options import Options, Selection
 from kubectl_upgrade.planner.pools.workers import left_out_of
-from kubectl_upgrade.simulation.api_paths import NODES
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.resources.api_paths import NODES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden

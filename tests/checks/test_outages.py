@@ -7,7 +7,7 @@ from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.pods.placement import list_volumes
 from kubectl_upgrade.facts.pods.read import moving_pod
 from kubectl_upgrade.model.names import CORDON_ANNOTATION
-from kubectl_upgrade.simulation.api_paths import VOLUMES
+from kubectl_upgrade.simulation.resources.api_paths import VOLUMES
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import harm
 from tests.support.add_ons import add_pdb

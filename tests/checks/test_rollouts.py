@@ -7,8 +7,8 @@ import pytest
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import CONTROL_PLANES
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import CONTROL_PLANES
 from tests.support import golden
 from tests.support.drains import add_budget, add_workload
 from tests.support.machine_deployments import (

@@ -1,7 +1,7 @@
 """Which Deployments `--surge` leaves alone, and why."""
 
 from kubectl_upgrade.planfile.write import write
-from kubectl_upgrade.simulation.api_paths import AUTOSCALERS, CLAIMS
+from kubectl_upgrade.simulation.resources.api_paths import AUTOSCALERS, CLAIMS
 from tests.support.drains import add_budget, small
 from tests.support.surge import REBOOT_W1, SURGE, add, add_deployment
 

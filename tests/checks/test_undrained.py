@@ -13,7 +13,7 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planner.options import LabelPool, Maintenance, Options, PoolLimits, Selection
 from kubectl_upgrade.planner.pools.undrained import no_drain_offer
 from kubectl_upgrade.rules import hazards_between
-from kubectl_upgrade.simulation.api_paths import PODS, VOLUMES
+from kubectl_upgrade.simulation.resources.api_paths import PODS, VOLUMES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.cli.program import run_program

@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from tests.cli.operator_shell import copied, plan, run, simulated_cluster, upgraded
 from tests.support import golden, harm
 from tests.support.operator import leftovers

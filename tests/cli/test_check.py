@@ -26,10 +26,10 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.read import load_unchecked
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation import loop
-from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.client.process import Client
+from kubectl_upgrade.simulation.client.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.ssh import SimulatedNodes
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.components.control_plane import ReplaceEtcd
 from kubectl_upgrade.world import FactOutput, Machine, World

@@ -12,9 +12,9 @@ from kubectl_upgrade.cli.new_plan_advice import with_plan_command
 from kubectl_upgrade.cli.plan_file import load_plan
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import digest
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from tests.cli.operator_shell import TO, copied, plan, run, simulated_cluster, upgraded
 from tests.cli.program import run_program
 from tests.support import harm

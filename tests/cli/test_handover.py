@@ -15,7 +15,7 @@ from kubectl_upgrade.model.names import LOCK_NAME, REPAIR_RUN_SUFFIX, RUN_LABEL
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.repair.plans.plan import state_key
 from kubectl_upgrade.repair.plans.plan_file import write_repair
-from kubectl_upgrade.simulation.api_paths import LEASES
+from kubectl_upgrade.simulation.resources.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world.state.directory import DirectoryState, default_root

@@ -9,7 +9,7 @@ import pytest
 
 from kubectl_upgrade.model.cluster.local_volumes import SAFE_TO_EVICT
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation.api_paths import VOLUMES
+from kubectl_upgrade.simulation.resources.api_paths import VOLUMES
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
 from tests.support import golden

@@ -8,8 +8,8 @@ import pytest
 from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.operator import Operator
 from tests.support.output import lines_with

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from kubectl_upgrade.model.names import LOCK_NAME
-from kubectl_upgrade.simulation.api_paths import LEASES
+from kubectl_upgrade.simulation.resources.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
 from tests.support import golden

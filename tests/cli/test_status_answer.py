@@ -12,8 +12,8 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Options, PoolOptions
-from kubectl_upgrade.simulation.api_paths import LEASES
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.api_paths import LEASES
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.operator_shell import copied, plan, run, simulated_cluster, upgraded
 from tests.cli.program import run_program

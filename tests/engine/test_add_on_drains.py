@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.simulation.api_paths import POD_SETS, PODS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.api_paths import POD_SETS, PODS
 from tests.support import add_ons, harm
 from tests.support.add_ons import REBOOTS, add_pdb, is_cordoned, repeat
 from tests.support.drains import notes, small, upgraded_workers

@@ -9,7 +9,7 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import StepEnds
 from kubectl_upgrade.model.errors import WindowClosedError
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 from tests.support import add_ons, harm
 from tests.support.add_ons import DEFAULTS, REBOOTS, add_pdb, is_cordoned

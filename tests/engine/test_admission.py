@@ -4,9 +4,9 @@ import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import BUDGETS, PODS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, PODS
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded
 from tests.support.sample_facts import waivers

@@ -9,8 +9,8 @@ from bench.api_load import CountingApi, cluster_of_teams, load_of_workers
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.operations.status import ShownNodes
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import PODS, REPLICA_SETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS, REPLICA_SETS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas

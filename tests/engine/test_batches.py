@@ -9,9 +9,10 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.simulation import identity, objects
+from kubectl_upgrade.simulation import identity
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_noted, when_stage_begins, when_step_ends

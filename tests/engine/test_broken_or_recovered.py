@@ -10,9 +10,9 @@ import pytest
 from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot, unpack
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.report.workloads import workload_sections
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
-from kubectl_upgrade.simulation.controllers import sync_stateful_set
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import sync_stateful_set
+from kubectl_upgrade.simulation.controllers.restarts import leave
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS
 from kubectl_upgrade.workloads.snapshots.comparison import compare
 from tests.support import golden, harm
 from tests.support.add_ons import daemon_set

@@ -12,10 +12,10 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planner.options import Selection
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
-from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DEPLOYMENTS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings

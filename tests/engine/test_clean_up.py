@@ -11,8 +11,8 @@ from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade
 from kubectl_upgrade.planner.check_context import context_of_plan
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh, leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh, leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.software.clean_up import CleanUp
 from tests.support import golden

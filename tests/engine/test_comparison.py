@@ -11,11 +11,11 @@ from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.report.formats.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of
 from kubectl_upgrade.report.workloads import workload_sections
-from kubectl_upgrade.simulation.api_paths import POD_SETS, PODS
+from kubectl_upgrade.simulation.controllers.restarts import join, leave
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
-from kubectl_upgrade.simulation.objects import set_unschedulable
-from kubectl_upgrade.simulation.restarts import join, leave
+from kubectl_upgrade.simulation.resources.api_paths import POD_SETS, PODS
+from kubectl_upgrade.simulation.resources.objects import set_unschedulable
 from kubectl_upgrade.workloads.snapshots.comparison import compare
 from kubectl_upgrade.workloads.snapshots.snapshot import Snapshot, State
 from tests.support import harm

@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS, Location
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS, Location
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.world import FactOutput, Machine

@@ -7,10 +7,10 @@ import pytest
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.errors import StoppedError
-from kubectl_upgrade.simulation.api_paths import EVENTS
+from kubectl_upgrade.simulation.controllers.node_events import record_node_event
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.node_events import record_node_event
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.resources.api_paths import EVENTS
 from tests.support import golden, harm
 from tests.support.add_ons import REBOOTS
 from tests.support.autoscaler import scale_down

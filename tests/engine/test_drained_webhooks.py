@@ -4,9 +4,9 @@ import pytest
 
 from kubectl_upgrade.model.errors import PreflightError, StepError, UpgradeError
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, VALIDATING_WEBHOOKS
-from kubectl_upgrade.simulation.rollouts import deployment_changed
+from kubectl_upgrade.simulation.controllers.rollouts import deployment_changed
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS, VALIDATING_WEBHOOKS
 from tests.support import golden, harm
 from tests.support.drains import small
 from tests.support.health_gate import pods_of

@@ -10,8 +10,8 @@ from kubectl_upgrade.decisions.wait_limit import WaitLimit
 from kubectl_upgrade.engine.run_state.events import Event, StepBegins, StepEnds
 from kubectl_upgrade.model.errors import ApiError, StepError, StoppedError
 from kubectl_upgrade.planner.options import Options, PoolOptions
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.draining.evictions import Evictions

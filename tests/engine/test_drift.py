@@ -23,8 +23,8 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift.detect import drift_of
 from kubectl_upgrade.planfile.drift.expected import Progress
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.simulation.controllers.rollouts import roll_out_daemon_set
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.rollouts import roll_out_daemon_set
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import following

@@ -9,8 +9,8 @@ from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.names import FIELD_MANAGER
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.components.flags import ReplaceFlags
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings

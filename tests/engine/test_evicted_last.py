@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.review.departures import departures
-from kubectl_upgrade.simulation.api_paths import BUDGETS
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from tests.support import harm
 from tests.support.add_ons import add_pdb, repeat
 from tests.support.apps import App, fail

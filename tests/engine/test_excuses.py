@@ -9,7 +9,7 @@ from kubectl_upgrade.report.formats.as_html import html_of
 from kubectl_upgrade.report.formats.as_json import json_of
 from kubectl_upgrade.report.formats.as_markdown import markdown_of
 from kubectl_upgrade.report.run_report import run_report_of
-from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.resources import objects
 from tests.support import golden, harm, machine_deployments
 from tests.support.apps import App, fail
 from tests.support.drains import options, small, upgraded_workers

@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of

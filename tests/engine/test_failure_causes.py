@@ -12,10 +12,10 @@ from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planner.options import Maintenance, Options, Selection
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Machine
 from tests.support import golden

@@ -11,8 +11,8 @@ from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError, StoppedError, UsageError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import Plan
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden

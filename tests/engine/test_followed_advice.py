@@ -9,8 +9,8 @@ from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.model.errors import PreflightError, StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DAEMON_SETS
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DAEMON_SETS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, when_stage_begins

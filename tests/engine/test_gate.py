@@ -22,7 +22,7 @@ from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.planfile.plan import Plan, Waiver
 from kubectl_upgrade.planfile.stages.targets import StageTarget, node_targets
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.restarts import cut_ssh
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.targets import Worker

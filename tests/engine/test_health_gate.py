@@ -8,9 +8,17 @@ from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.names import BASELINE_NAME, LOCK_COLLECTION
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planner.options import Maintenance, PoolOptions
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import API_SERVICES, CSI_NODES, DEPLOYMENTS, EVENTS, LEASES, PODS, Location
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import (
+    API_SERVICES,
+    CSI_NODES,
+    DEPLOYMENTS,
+    EVENTS,
+    LEASES,
+    PODS,
+    Location,
+)
 from kubectl_upgrade.simulation.sample import from_plan, sample
 from tests.compatibility.samples import releases_with
 from tests.support.drains import add_workload, notes, options, small, upgraded_workers

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from kubectl_upgrade.simulation.api_paths import LEASES
+from kubectl_upgrade.simulation.resources.api_paths import LEASES
 from tests.support.drains import notes, options, small
 from tests.support.health_gate import finish, stop
 from tests.support.operator import when_step_ends

@@ -6,8 +6,8 @@ import pytest
 
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
-from kubectl_upgrade.simulation.api_paths import NODES
-from kubectl_upgrade.simulation.restarts import cut_ssh, leave
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh, leave
+from kubectl_upgrade.simulation.resources.api_paths import NODES
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.drains import notes, options, small, upgraded_workers

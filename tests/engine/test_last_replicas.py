@@ -2,9 +2,9 @@
 
 import pytest
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, EVENTS, PODS, REPLICA_SETS, Location
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, EVENTS, PODS, REPLICA_SETS, Location
 from tests.support.drains import TO, add_workload, notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, place, pods_of, repair, stop
 from tests.support.operator import assert_upgraded, when_step_begins, when_step_ends

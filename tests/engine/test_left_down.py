@@ -8,9 +8,9 @@ import pytest
 
 from kubectl_upgrade.engine.baseline.snapshot_store import decode_snapshot, encode_snapshot
 from kubectl_upgrade.engine.campaigns.campaign_results import MAX_LISTED
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.workloads.health import Baseline
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.snapshots.left_down import left_down, not_recovered

@@ -18,9 +18,9 @@ from kubectl_upgrade.model.errors import (
     UsageError,
 )
 from kubectl_upgrade.operations.status import status_of
-from kubectl_upgrade.simulation.api_paths import locate
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
+from kubectl_upgrade.simulation.resources.api_paths import locate
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden

@@ -17,8 +17,8 @@ from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.operations.abort_prepare import abort_prepare
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.operations.save_backup import OnDemandBackup
+from kubectl_upgrade.simulation.controllers.restarts import reboot, replace_static_pod
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.restarts import reboot, replace_static_pod
 from kubectl_upgrade.simulation.sample import sample
 from tests.cli.program import run_program
 from tests.support import golden

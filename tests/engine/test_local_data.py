@@ -8,9 +8,9 @@ from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.cluster.local_volumes import SAFE_VOLUMES
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, VOLUMES
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, VOLUMES
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.data_apps import NETWORK_DISK, DataApp, affinity, claim, empty_dir, host_path

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.resources import objects
 from tests.support.drains import add_budget, notes, options, small, upgraded_workers
 from tests.support.health_gate import finish, pods_of, stop
 from tests.support.workloads import add_stateful_set, as_released, fewest_ready, findings_in, pinned, ready

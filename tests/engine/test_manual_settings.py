@@ -10,11 +10,11 @@ from kubectl_upgrade.model.errors import PlanError, PreflightError
 from kubectl_upgrade.model.versions import RequestedVersion, Version
 from kubectl_upgrade.operations.plan import check_upgrade, plan_rollback, plan_upgrade
 from kubectl_upgrade.planfile.plan import Waiver
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DEPLOYMENTS
-from kubectl_upgrade.simulation.kept_settings import give_dns_resources
-from kubectl_upgrade.simulation.kubelet_config import shared_config
-from kubectl_upgrade.simulation.objects import DNS_RESOURCES, KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DEPLOYMENTS
+from kubectl_upgrade.simulation.resources.objects import DNS_RESOURCES, KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.scripts.kept_settings import give_dns_resources
+from kubectl_upgrade.simulation.scripts.kubelet_config import shared_config
 from kubectl_upgrade.steps.components.kubeadm import KeepSettings
 from tests.support import golden
 from tests.support.operator import Operator

@@ -14,9 +14,9 @@ from kubectl_upgrade.model.names import TEST_POD_LABEL
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.network import set_taints

@@ -8,8 +8,8 @@ from kubectl_upgrade.engine.run_state.events import StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.simulation.api_paths import RESOURCE_SLICES, RESOURCE_SLICES_BETA
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.api_paths import RESOURCE_SLICES, RESOURCE_SLICES_BETA
 from tests.support import harm
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop

@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import NAMESPACES, PODS, REPLICA_SETS
-from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import update_revision
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import NAMESPACES, PODS, REPLICA_SETS
 from tests.support import harm
 from tests.support.apps import App, fail, live, restart_forever, timestamp
 from tests.support.drains import notes, options, small

@@ -3,7 +3,7 @@
 import pytest
 
 from kubectl_upgrade.engine.run_state.events import StepBegins
-from kubectl_upgrade.simulation.api_paths import BUDGETS
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from tests.support import add_ons, harm
 from tests.support.drains import delete_budget, notes, options, small
 from tests.support.health_gate import finish

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import POD_SETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import POD_SETS
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners

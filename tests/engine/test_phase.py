@@ -12,8 +12,8 @@ from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.operations.status import status_of
 from kubectl_upgrade.planner.options import Options
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import leave
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.health_gate import crash

@@ -7,7 +7,7 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.operator import Operator, leftovers, when_step_begins

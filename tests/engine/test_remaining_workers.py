@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.planner.options import Options, Selection
-from kubectl_upgrade.simulation.kept_settings import give_dns_resources
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.scripts.kept_settings import give_dns_resources
 from tests.support.operator import Operator, assert_upgraded
 
 pytestmark = pytest.mark.slow

@@ -10,9 +10,9 @@ from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.plan.window import Window
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import PoolOptions
-from kubectl_upgrade.simulation.api_paths import BUDGETS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.drains import add_budget, add_workload, delete_budget, options, small
 from tests.support.machine_deployments import TO, cluster, pool

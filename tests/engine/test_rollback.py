@@ -16,11 +16,11 @@ from kubectl_upgrade.planfile.plan import Waiver
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Selection
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, Location
+from kubectl_upgrade.simulation.controllers.restarts import join
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
-from kubectl_upgrade.simulation.restarts import join
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, Location
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import from_plan, sample, without_unmatchable_hashes
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.world import state_of

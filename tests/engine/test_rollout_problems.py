@@ -11,7 +11,7 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.admission import Webhook
+from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.sample import from_plan
 from tests.support import golden
 from tests.support.drains import add_budget, add_workload, delete_budget, notes

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from bench.api_load import cluster_of_teams
 from kubectl_upgrade.engine.health.record_node import _pods_of
 from kubectl_upgrade.engine.health.shared_reads import SharedReads, shared_reads
-from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.read_health import HealthReader

@@ -12,8 +12,8 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.kubelet_restarts import drained_within_minor
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.operator import Operator, leftovers

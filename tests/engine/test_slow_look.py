@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from kubectl_upgrade.engine.preflight.examine import compare
 from kubectl_upgrade.facts.gather import ON_CONTROL_PLANES
-from kubectl_upgrade.simulation.facts import observe
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.scripts.facts import observe
 from kubectl_upgrade.simulation.world import simulated_world
 
 

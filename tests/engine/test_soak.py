@@ -8,7 +8,7 @@ from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.report.formats.timeline import timeline
 from kubectl_upgrade.report.run_report import run_report_of
-from kubectl_upgrade.simulation.api_paths import PODS, Location
+from kubectl_upgrade.simulation.resources.api_paths import PODS, Location
 from tests.support import golden
 from tests.support.drains import add_workload, notes, options, small
 from tests.support.health_gate import finish

@@ -7,10 +7,10 @@ import pytest
 from kubectl_upgrade.model.errors import AccessError, ApiError, StepError
 from kubectl_upgrade.operations.status import NodeStatus, Status, status_of
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.api import SimulatedApi
-from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.client.api import SimulatedApi
+from kubectl_upgrade.simulation.client.process import Client
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world

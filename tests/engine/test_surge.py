@@ -13,10 +13,10 @@ from kubectl_upgrade.planfile.summary.overview import overview
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.review.departures import departures
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import BUDGETS, DEPLOYMENTS, REPLICA_SETS
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, DEPLOYMENTS, REPLICA_SETS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, pods_of, repair, stop

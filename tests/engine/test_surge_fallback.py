@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import BUDGETS, DEPLOYMENTS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.drains import notes, small
 from tests.support.health_gate import finish, pods_of, stop

@@ -23,8 +23,8 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.model.names import LOCK_PATH, NAMESPACE
 from kubectl_upgrade.planfile.plan import After, Plan
 from kubectl_upgrade.planner.options import Options, PoolOptions
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence

@@ -12,11 +12,11 @@ from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACE
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
 from kubectl_upgrade.report.skipped_trials import skipped_trials
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import NAMESPACES, PODS
+from kubectl_upgrade.simulation.controllers.pinned_pods import schedule_pinned
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.pinned_pods import schedule_pinned
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import NAMESPACES, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.autoscaler import scale_down

@@ -17,8 +17,8 @@ from kubectl_upgrade.planner.options import Maintenance, Selection
 from kubectl_upgrade.review.downloads import Downloads
 from kubectl_upgrade.review.first_screen import review
 from kubectl_upgrade.rules import images_with
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.faults import Fault
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
 from kubectl_upgrade.world.downloads_directory import DownloadsDirectory
 from tests.support.apps import App
 from tests.support.downloads import write_directory

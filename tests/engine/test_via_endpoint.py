@@ -13,8 +13,8 @@ from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, lock_of
 

@@ -7,9 +7,9 @@ import pytest
 
 from kubectl_upgrade.model.errors import NotFoundError, StepError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation.api import SimulatedApi
-from kubectl_upgrade.simulation.api_paths import NODES
-from kubectl_upgrade.simulation.client import Client
+from kubectl_upgrade.simulation.client.api import SimulatedApi
+from kubectl_upgrade.simulation.client.process import Client
+from kubectl_upgrade.simulation.resources.api_paths import NODES
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.targets import WholeCluster
 from kubectl_upgrade.steps.waits import WaitAddOns

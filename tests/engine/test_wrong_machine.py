@@ -8,9 +8,9 @@ from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import NodeUnreachableError, PlanError, StepError
 from kubectl_upgrade.model.names import RUN_LABEL
-from kubectl_upgrade.simulation.api_paths import locate
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh
+from kubectl_upgrade.simulation.resources.api_paths import locate
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden

@@ -8,9 +8,14 @@ import pytest
 from kubectl_upgrade.facts.admission.dry_runs import outcome_of, read_admission
 from kubectl_upgrade.model.cluster.apiserver import Admission
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import MUTATING_BINDINGS, MUTATING_BINDINGS_BETA, QUOTAS, VALIDATING_WEBHOOKS
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import (
+    MUTATING_BINDINGS,
+    MUTATING_BINDINGS_BETA,
+    QUOTAS,
+    VALIDATING_WEBHOOKS,
+)
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Json

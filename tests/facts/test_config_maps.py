@@ -10,7 +10,7 @@ from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_emulation, w
 from kubectl_upgrade.model.names import EMULATION_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION
-from kubectl_upgrade.simulation.objects import COREFILE, config_map
+from kubectl_upgrade.simulation.resources.objects import COREFILE, config_map
 
 # from `kubeadm config print init-defaults --component-configs KubeProxyConfiguration,KubeletConfiguration`
 DEFAULTS = Path(__file__).parents[1] / "data/kubeadm-defaults"

@@ -7,7 +7,7 @@ import pytest
 from kubectl_upgrade.facts.pods.read import moving_pod, must_move, pdb_matcher, read_moving_pods, selector
 from kubectl_upgrade.model.cluster.local_volumes import LocalVolume
 from kubectl_upgrade.model.cluster.nodes import MovingPod
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json

@@ -5,8 +5,8 @@ from typing import Any
 from kubectl_upgrade.facts.add_ons import UnmanagedAddOns, read_unmanaged_add_ons
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import events_of
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, DEPLOYMENTS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 

@@ -9,7 +9,7 @@ from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.default_plan import default_plan
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.report.availability import availability_lines, availability_of
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.steps.restart import OneRestart
 from tests.support import golden

@@ -27,8 +27,8 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import targets_of
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
-from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json

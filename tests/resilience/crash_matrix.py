@@ -22,8 +22,8 @@ from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.simulation import loop
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault, Point
-from kubectl_upgrade.simulation.restarts import cut_ssh, reboot
 from kubectl_upgrade.simulation.state import Folder
 from tests.resilience.branches import Branches
 from tests.resilience.world import (

@@ -29,9 +29,9 @@ from kubectl_upgrade.planfile.stages.targets import left_behind, node_targets
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.controllers.restarts import join, leave, reboot
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.node import new_node
-from kubectl_upgrade.simulation.restarts import join, leave, reboot
 from kubectl_upgrade.simulation.state import Folder
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.resilience.edits import EDITS

@@ -3,9 +3,9 @@
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.world import Cluster
 
 _CONFIG_MAP = f"/api/v1/namespaces/{KUBE_SYSTEM}/configmaps"

@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.model.errors import AccessError, LockedError
+from kubectl_upgrade.simulation.controllers.restarts import cut_ssh
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.interfaces import Landed
-from kubectl_upgrade.simulation.restarts import cut_ssh
 from tests.resilience.conflicting_changes import LOCK, stale_changes
 from tests.resilience.world import cluster
 from tests.support.operator import Operator, assert_upgraded, leftovers

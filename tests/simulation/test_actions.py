@@ -8,10 +8,10 @@ from kubectl_upgrade.facts.hosts import RECORDED
 from kubectl_upgrade.repair.execution.kubelet_certificates import ISSUE
 from kubectl_upgrade.repair.execution.ports import LISTEN
 from kubectl_upgrade.repair.plans.steps import STEPS as REPAIR_STEPS
-from kubectl_upgrade.simulation.actions import ACTIONS, UNAVAILABLE, WITHOUT_EFFECT, change_nothing, model_of
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.scripts.actions import ACTIONS, UNAVAILABLE, WITHOUT_EFFECT, change_nothing, model_of
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.components.etcd import CANCEL
 from kubectl_upgrade.steps.components.kubeadm import GIVE_BACK

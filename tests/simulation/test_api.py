@@ -3,8 +3,8 @@
 import pytest
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
-from kubectl_upgrade.simulation.api_paths import locate
 from kubectl_upgrade.simulation.faults import UnplannedError
+from kubectl_upgrade.simulation.resources.api_paths import locate
 from kubectl_upgrade.world import Json
 from tests.support.node_operator import Operate
 

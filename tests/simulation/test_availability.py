@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.simulation.restarts import reboot
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.node_operator import NodeOperator, Operate

@@ -6,10 +6,10 @@ import pytest
 
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import PODS
-from kubectl_upgrade.simulation.restarts import BOOT, reboot, start_kubelet
-from kubectl_upgrade.simulation.rollouts import roll_out_deployment
+from kubectl_upgrade.simulation.controllers.restarts import BOOT, reboot, start_kubelet
+from kubectl_upgrade.simulation.controllers.rollouts import roll_out_deployment
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support.operator import Operator, when_step_begins

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers, when_step_begins

@@ -6,7 +6,7 @@ import pytest
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.restarts import STATIC_PODS_REPLACED, start_kubelet
+from kubectl_upgrade.simulation.controllers.restarts import STATIC_PODS_REPLACED, start_kubelet
 from kubectl_upgrade.simulation.sample import sample
 
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.model.errors import LockedError, NodeUnreachableError, StepError
+from kubectl_upgrade.simulation.controllers.restarts import reboot
 from kubectl_upgrade.simulation.faults import UnplannedError
-from kubectl_upgrade.simulation.restarts import reboot
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from tests.support import golden

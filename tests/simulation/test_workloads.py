@@ -3,8 +3,8 @@
 import pytest
 
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
+from kubectl_upgrade.simulation.controllers.rollouts import roll_out_deployment
 from kubectl_upgrade.simulation.faults import UnplannedError
-from kubectl_upgrade.simulation.rollouts import roll_out_deployment
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Json
 from tests.support.node_operator import NodeOperator, Operate

@@ -1,8 +1,15 @@
 """How common add-ons behave in drains and reboots. Each is modelled on its source code; none of them really runs."""
 
 from kubectl_upgrade.planner.options import Maintenance, Options
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, DAEMON_SETS, DEPLOYMENTS, PODS, REPLICA_SETS, RUNNERS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import (
+    BUDGETS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    PODS,
+    REPLICA_SETS,
+    RUNNERS,
+)
 from tests.support import harm
 from tests.support.health_gate import pods_of
 from tests.support.workloads import DO_NOT_EVICT, add_pod, add_stateful_set, pinned, succeed_after, was_evicted

@@ -3,8 +3,8 @@
 from datetime import timedelta
 from math import ceil
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, PODS, REPLICA_SETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS, PODS, REPLICA_SETS
 from tests.support import harm
 from tests.support.add_ons import repeat
 from tests.support.health_gate import crash, pods_of

@@ -1,7 +1,7 @@
 """The cluster autoscaler of a simulated cluster."""
 
-from kubectl_upgrade.simulation.node_events import record_node_event
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.controllers.node_events import record_node_event
+from kubectl_upgrade.simulation.controllers.restarts import leave
 
 
 def scale_down(model, name):

@@ -2,9 +2,9 @@
 
 from typing import NamedTuple
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, DEPLOYMENTS, PODS, STATEFUL_SETS, VOLUMES
-from kubectl_upgrade.simulation.controllers import start_member
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import start_member
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, DEPLOYMENTS, PODS, STATEFUL_SETS, VOLUMES
 
 HOSTNAME = "kubernetes.io/hostname"
 NETWORK_DISK = {"csi": {"driver": "disk.example.org", "volumeHandle": "1"}}

@@ -5,9 +5,9 @@ from typing import Any
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options, PoolOptions
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import BUDGETS, REPLICA_SETS, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, REPLICA_SETS, Location
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.world import Json
 from tests.support.operator import Operator

@@ -1,9 +1,16 @@
 """Ways in which an upgrade damages the workers of a simulated cluster, and in which their pods start slowly."""
 
 from kubectl_upgrade.engine.run_state.events import StepEnds
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS, NAMESPACES, POD_SETS, PODS, RESOURCE_SLICES, Location
-from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import update_revision
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import (
+    DEPLOYMENTS,
+    NAMESPACES,
+    POD_SETS,
+    PODS,
+    RESOURCE_SLICES,
+    Location,
+)
 from tests.support.health_gate import crash, pods_of
 from tests.support.workloads import add_pod, add_replica, add_stateful_set
 

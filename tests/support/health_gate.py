@@ -4,8 +4,8 @@ import pytest
 
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from tests.support.operator import leftovers
 
 

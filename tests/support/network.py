@@ -1,7 +1,7 @@
 """Calico in a simulated cluster, and which of its nodes receive pods."""
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS
 from tests.support.apps import fail
 from tests.support.health_gate import pods_of
 

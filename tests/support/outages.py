@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 from kubectl_upgrade.report.formats.as_json import json_of
 from kubectl_upgrade.report.run_report import run_report_of
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from tests.support.apps import timestamp
 from tests.support.workloads import add_replica, pinned, was_evicted
 

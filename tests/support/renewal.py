@@ -4,9 +4,9 @@ from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.objects import KUBE_SYSTEM
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS
+from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.operator import Operator
 

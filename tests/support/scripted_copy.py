@@ -9,8 +9,8 @@ from urllib.parse import unquote
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import NodeUnreachableError
 from kubectl_upgrade.operations.prepare import Preparation
-from kubectl_upgrade.simulation.api_paths import PODS
-from kubectl_upgrade.simulation.store import copy_json
+from kubectl_upgrade.simulation.resources.api_paths import PODS
+from kubectl_upgrade.simulation.resources.store import copy_json
 from kubectl_upgrade.simulation.world import simulated_world
 
 FULL = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3 nodes. No victims."}

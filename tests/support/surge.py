@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from kubectl_upgrade.planner.options import Maintenance, Selection
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import DEPLOYMENTS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS
 from tests.support.drains import options
 
 SURGE = options(surge=True, waivers=())

@@ -4,8 +4,8 @@ import json
 import re
 import shlex
 
-from kubectl_upgrade.simulation.admission import Webhook
-from kubectl_upgrade.simulation.api_paths import VALIDATING_WEBHOOKS
+from kubectl_upgrade.simulation.resources.admission import Webhook
+from kubectl_upgrade.simulation.resources.api_paths import VALIDATING_WEBHOOKS
 from tests.support.harm import deploy
 
 NAME = "policy.example.org"

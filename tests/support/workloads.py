@@ -4,9 +4,9 @@ import asyncio
 from dataclasses import replace
 from datetime import timedelta
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import JOBS, PODS, STATEFUL_SETS, VOLUMES
-from kubectl_upgrade.simulation.controllers import start_member
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import start_member
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import JOBS, PODS, STATEFUL_SETS, VOLUMES
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from tests.support.health_gate import pods_of
 

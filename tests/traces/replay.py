@@ -11,15 +11,15 @@ from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.action import Action
-from kubectl_upgrade.simulation.api_paths import PODS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.helper import Unit
 from kubectl_upgrade.simulation.node import Node, Unfinished
-from kubectl_upgrade.simulation.rollback import current_state
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
+from kubectl_upgrade.simulation.scripts.rollback import current_state
+from kubectl_upgrade.simulation.scripts.running_action import Action
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Fence, Machine
 from tests.traces.trace import Trace, facts

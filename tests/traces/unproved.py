@@ -6,7 +6,7 @@
 import sys
 from collections.abc import Iterable
 
-from kubectl_upgrade.simulation.actions import ACTIONS, known_actions
+from kubectl_upgrade.simulation.scripts.actions import ACTIONS, known_actions
 from tests.traces.trace import Trace, load_all
 
 ENDS = ("ends well", "fails", "is interrupted by a reboot")

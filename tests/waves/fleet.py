@@ -21,10 +21,10 @@ from kubectl_upgrade.model.versions import RequestedVersion
 from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions
-from kubectl_upgrade.simulation.api_paths import BUDGETS, LEASES, Location
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import ClientKilled
 from kubectl_upgrade.simulation.loop import VirtualLoop
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, LEASES, Location
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.state import Folder, MemoryJournal
 from kubectl_upgrade.simulation.world import simulated_world

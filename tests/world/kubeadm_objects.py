@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from itertools import product
 
 from kubectl_upgrade.simulation import loop
-from kubectl_upgrade.simulation.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, MACHINE_KINDS, NODES
+from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS, MACHINE_KINDS, NODES
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Json

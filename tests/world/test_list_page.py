@@ -8,9 +8,9 @@ import pytest
 from kubectl_upgrade.facts.nodes import node_object
 from kubectl_upgrade.facts.pods.read import moving_pod, must_move
 from kubectl_upgrade.facts.shapes import NodeShape, PodShape
-from kubectl_upgrade.simulation.api_paths import NODES, PODS
+from kubectl_upgrade.simulation.controllers.status import copy_with_status
+from kubectl_upgrade.simulation.resources.api_paths import NODES, PODS
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.status import copy_with_status
 from kubectl_upgrade.world.api.list_page import ListPage, NoListError, reduce_to_shape
 
 ITEMS: list[dict[str, Any]] = [

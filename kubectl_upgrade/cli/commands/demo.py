@@ -28,7 +28,7 @@ from kubectl_upgrade.operations.plan import check_upgrade, plan_upgrade
 from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.review.first_screen import DEPARTURES, review
-from kubectl_upgrade.simulation.api_paths import BUDGETS, Location
+from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, Location
 from kubectl_upgrade.simulation.world import simulated_world
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.model.errors import UsageError
-from kubectl_upgrade.simulation.actions import known_actions
 from kubectl_upgrade.simulation.faults import AT_EVICTIONS, HOOK_CALL, parse_fault
+from kubectl_upgrade.simulation.scripts.actions import known_actions
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.hooks import MOMENTS
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep

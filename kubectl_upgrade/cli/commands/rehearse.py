@@ -219,9 +219,9 @@ async def _apply(
     from kubectl_upgrade.cli.applying.perform import perform
     from kubectl_upgrade.cli.commands.faults import Faults
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
-    from kubectl_upgrade.simulation.downloads import SimulatedDownloads
+    from kubectl_upgrade.simulation.client.downloads import SimulatedDownloads
+    from kubectl_upgrade.simulation.controllers.workload_faults import repair_workload
     from kubectl_upgrade.simulation.faults import ClientKilled
-    from kubectl_upgrade.simulation.workload_faults import repair_workload
     from kubectl_upgrade.simulation.world import simulated_world
 
     faults = Faults(model, planned)

@@ -2,8 +2,8 @@
 
 from collections import Counter, defaultdict
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import (
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import (
     API_SERVICES,
     CSI_NODES,
     DAEMON_SETS,

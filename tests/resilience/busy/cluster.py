@@ -4,7 +4,7 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.simulation.sample import sample
 from tests.resilience.busy.census import Observer
 from tests.resilience.busy.controllers import record_restarts

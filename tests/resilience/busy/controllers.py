@@ -2,8 +2,8 @@
 
 from itertools import count
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import JOBS, PODS
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import JOBS, PODS
 from tests.support import harm
 from tests.support.add_ons import is_cordoned, repeat
 from tests.support.apps import fail, set_waiting, timestamp

@@ -2,10 +2,10 @@
 
 from functools import partial
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import API_SERVICES, CSI_NODES, PODS
 from kubectl_upgrade.simulation.cluster import NOT_READY_AFTER
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.controllers.restarts import leave
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import API_SERVICES, CSI_NODES, PODS
 from tests.resilience.busy.cluster import BUGGY
 from tests.support import harm
 from tests.support.apps import fail, image_of, live

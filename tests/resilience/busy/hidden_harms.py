@@ -1,9 +1,9 @@
 """Harm that looks like somebody else's fault. Each case would abuse one of the gate's excuses if that were wider."""
 
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from tests.resilience.busy.cluster import BUGGY
 from tests.resilience.busy.harms import add_api_service, crash_agent, silence
 from tests.resilience.busy.mess import release_daemon_set

@@ -1,6 +1,6 @@
 """What is already wrong with a cluster before the run. None of it is a reason to stop."""
 
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, PODS
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, PODS
 from tests.resilience.busy.cluster import BUGGY, ROLLBACK
 from tests.resilience.busy.controllers import exit_repeatedly, record_restarts
 from tests.support import harm

@@ -14,8 +14,8 @@ from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.operations.plan import plan_rollback
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options, PoolOptions, Selection
-from kubectl_upgrade.simulation.api_paths import DAEMON_SETS, EVENTS
 from kubectl_upgrade.simulation.faults import ClientKilled
+from kubectl_upgrade.simulation.resources.api_paths import DAEMON_SETS, EVENTS
 from tests.resilience.busy import judge
 from tests.resilience.busy.cluster import MAINTENANCE, ROLLBACK, UPGRADE, BusyCluster
 from tests.resilience.busy.data import DataApps

@@ -2,13 +2,13 @@
 
 from kubectl_upgrade.model.names import RUN_LABEL
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation import objects
-from kubectl_upgrade.simulation.api_paths import NAMESPACES, PODS
-from kubectl_upgrade.simulation.controllers import update_revision
+from kubectl_upgrade.simulation.controllers.jobs_and_stateful_sets import update_revision
+from kubectl_upgrade.simulation.controllers.node_events import record_node_event
+from kubectl_upgrade.simulation.controllers.restarts import join, leave
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.node import new_node
-from kubectl_upgrade.simulation.node_events import record_node_event
-from kubectl_upgrade.simulation.restarts import join, leave
+from kubectl_upgrade.simulation.resources import objects
+from kubectl_upgrade.simulation.resources.api_paths import NAMESPACES, PODS
 from tests.resilience.busy.cluster import BUGGY, ROLLBACK
 from tests.resilience.busy.controllers import cron_job, record_restarts
 from tests.resilience.busy.mess import release_daemon_set

@@ -1,6 +1,6 @@
 """Harm after which every controller still has the Ready pods that it wants. Only the result can name it."""
 
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from tests.resilience.busy.controllers import cron_job, record_restarts
 from tests.resilience.busy.judge import subject
 from tests.resilience.busy.subtle_harms import after_last_control_plane

@@ -1,6 +1,6 @@
 """What fails during the run and recovers, or is still starting at its end. None of it is worse than before."""
 
-from kubectl_upgrade.simulation import objects
+from kubectl_upgrade.simulation.resources import objects
 from tests.resilience.busy.controllers import cron_job, record_restarts
 from tests.support import harm
 from tests.support.apps import App, timestamp

@@ -1,6 +1,6 @@
 """Harm that no gate can be sure to stop for. The stops are only counted, but a finished run has to name the damage."""
 
-from kubectl_upgrade.simulation.restarts import leave
+from kubectl_upgrade.simulation.controllers.restarts import leave
 from tests.resilience.busy.controllers import cron_job, exit_repeatedly
 from tests.resilience.busy.harms import silence
 from tests.resilience.busy.mess import restarted_recently

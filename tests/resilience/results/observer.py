@@ -4,7 +4,7 @@ import asyncio
 from collections import Counter, defaultdict
 
 from kubectl_upgrade.model.names import RECORD_ANNOTATION, RUN_LABEL
-from kubectl_upgrade.simulation.api_paths import PODS
+from kubectl_upgrade.simulation.resources.api_paths import PODS
 from tests.support.outages import is_serving
 
 TICK = 0.25

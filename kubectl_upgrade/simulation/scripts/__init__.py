@@ -1,0 +1,1 @@
+"""Simulates the scripts in node/: what facts print, and what actions do."""
