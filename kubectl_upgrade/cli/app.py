@@ -9,10 +9,10 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from kubectl_upgrade import full_version
+from kubectl_upgrade.cli.help_topics import write_flags, write_text
 from kubectl_upgrade.cli.mistakes.hints import instead_of_command
 from kubectl_upgrade.cli.mistakes.misread_flags import check_flags
 from kubectl_upgrade.cli.mistakes.parser_errors import translate_parser_errors
-from kubectl_upgrade.cli.topics import write_flags, write_text
 from kubectl_upgrade.model.errors import UsageError
 
 PROG = "kubectl upgrade-cp"

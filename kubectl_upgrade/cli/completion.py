@@ -13,8 +13,8 @@ from typer._click.shell_completion import _resolve_context, _resolve_incomplete
 
 from kubectl_upgrade.cli.app import PROG, app
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.plan_file import load_plan
-from kubectl_upgrade.cli.topics import UNLISTED
+from kubectl_upgrade.cli.help_topics import UNLISTED
+from kubectl_upgrade.cli.plan_files.plan_file import load_plan
 from kubectl_upgrade.model.errors import UpgradeError
 
 if TYPE_CHECKING:

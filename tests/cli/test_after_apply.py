@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.after_apply import MAX_SUMMARY, run_hook_on_exit
+from kubectl_upgrade.cli.applying.after_apply import MAX_SUMMARY, run_hook_on_exit
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.names import AFTER_APPLY, HOOK_VARIABLES

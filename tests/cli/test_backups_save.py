@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.cli.commands.backups import _print, _yes, prune
-from kubectl_upgrade.cli.commands.backups_save import save
 from kubectl_upgrade.cli.terminal.output import Output, notify
+from kubectl_upgrade.cli.views.saved_backup import save
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError, StoppedError
 from kubectl_upgrade.model.run.node_records import Backup

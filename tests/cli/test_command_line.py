@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import COMMANDS, app, command, command_first
-from kubectl_upgrade.cli.topics import UNLISTED
+from kubectl_upgrade.cli.help_topics import UNLISTED
 from kubectl_upgrade.planfile.read import load_unchecked
 from tests.cli.program import PROGRAM, run_program
 from tests.support.label_pools import write_policy

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from kubectl_upgrade.cli.app import command
-from kubectl_upgrade.cli.new_plan_advice import with_plan_command
-from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.applying.new_plan_advice import with_plan_command
+from kubectl_upgrade.cli.plan_files.plan_file import load_plan
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.simulation.faults import Fault

@@ -15,7 +15,7 @@ from pathlib import Path
 import pyte
 import pytest
 
-from kubectl_upgrade.cli.commands.demo import REVIEW_SECONDS
+from kubectl_upgrade.cli.rehearsal.demo import REVIEW_SECONDS
 from tests.cli.program import run_program
 from tools.picture_sources import IMAGES, fingerprint, run_demo
 from tools.record_demo import ROW, ROWS

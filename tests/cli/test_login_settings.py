@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
-from kubectl_upgrade.cli.config import Settings
 from kubectl_upgrade.cli.config_directory import in_config_directory
 from kubectl_upgrade.cli.connecting.password_sources import VARIABLE, sudo_password
+from kubectl_upgrade.cli.settings import Settings
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login.destination import destination_of

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.commands.faults import parse_faults
 from kubectl_upgrade.cli.flags.workers import whole_seconds
+from kubectl_upgrade.cli.rehearsal.faults import parse_faults
 from tests.cli.program import run_program
 from tests.support import golden
 

@@ -10,7 +10,7 @@ import pytest
 
 from kubectl_upgrade.cli.commands.rollback import earlier_waivers
 from kubectl_upgrade.cli.flags.planning import waivers_of
-from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import load_plan
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.cli.program import run_program

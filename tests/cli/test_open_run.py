@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.open_runs import protect_from_repair
+from kubectl_upgrade.cli.plan_files.open_runs import protect_from_repair
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import LOCK_PATH
 from kubectl_upgrade.planfile.write import write

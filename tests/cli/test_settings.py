@@ -6,7 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.cli.config import SETTINGS, Settings, config_path, flag_of, seconds, variable_of
+from kubectl_upgrade.cli.settings import SETTINGS, Settings, config_path, flag_of, seconds, variable_of
 from kubectl_upgrade.model.errors import UsageError
 from tests.support import golden
 

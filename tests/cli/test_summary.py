@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.plan_file import load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import load_plan
 from kubectl_upgrade.cli.terminal.summary import print_summary, result_lines, time_lines
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.model.run import journal_event

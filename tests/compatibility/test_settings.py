@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from kubectl_upgrade.cli.config import Settings
+from kubectl_upgrade.cli.settings import Settings
 from kubectl_upgrade.model.errors import UsageError
 from tests.compatibility.samples import releases_with
 

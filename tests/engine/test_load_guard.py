@@ -8,8 +8,8 @@ from itertools import pairwise
 
 import pytest
 
-from kubectl_upgrade.cli.commands.backups_save import save
 from kubectl_upgrade.cli.terminal.output import Output
+from kubectl_upgrade.cli.views.saved_backup import save
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
 from kubectl_upgrade.model.run.ended_work import ENDED_BY_NODE, ENDED_ON_REQUEST

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
-from kubectl_upgrade.cli.new_plan_advice import with_plan_command
+from kubectl_upgrade.cli.applying.new_plan_advice import with_plan_command
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.cleanup.abort import abort
 from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds

@@ -15,14 +15,14 @@ import typer
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.advice.apply_command import SOME_PLAN, ApplyCommand
-from kubectl_upgrade.cli.after_apply import Outcome, run_hook_on_exit
+from kubectl_upgrade.cli.applying.after_apply import Outcome, run_hook_on_exit
+from kubectl_upgrade.cli.applying.new_plan_advice import advising_on_new_plan
 from kubectl_upgrade.cli.applying.perform import perform
 from kubectl_upgrade.cli.completion import runs, stages, workers
 from kubectl_upgrade.cli.connecting.connection import Connection, who, with_connection_flags
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, ignored_workloads
 from kubectl_upgrade.cli.flags.digest import pinned_digest, require_digest
-from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan
-from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.summary import print_summary

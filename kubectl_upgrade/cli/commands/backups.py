@@ -120,7 +120,7 @@ def backups(
 
 
 def _save(connection: Connection, keep: int | None, backup_to: Path | None, output: Output) -> None:
-    from kubectl_upgrade.cli.commands.backups_save import save
+    from kubectl_upgrade.cli.views.saved_backup import save
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.operations.save_backup import OnDemandBackup
     from kubectl_upgrade.world.state.backup_directory import BackupDirectory

@@ -89,7 +89,7 @@ def check(
             return
         world = connection.world()
         checked = wait_for(world, checked_upgrade(world, chosen))
-        from kubectl_upgrade.cli.usable_plan import try_planning
+        from kubectl_upgrade.cli.planning.usable_plan import try_planning
 
         print_choices(checked)
         if output is Output.TABLE:

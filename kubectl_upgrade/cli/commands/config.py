@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from kubectl_upgrade.cli.config import SETTINGS, Settings, config_path
+from kubectl_upgrade.cli.settings import SETTINGS, Settings, config_path
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
-from kubectl_upgrade.cli.plan_file import PlanFile, load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import PlanFile, load_plan
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_text
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.config import Settings, config_path
-from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import PlanOrDirectory, is_wave, load_plan
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError, StepError
 from kubectl_upgrade.text.formatting import duration, several

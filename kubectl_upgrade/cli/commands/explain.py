@@ -16,7 +16,7 @@ from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
     from kubectl_upgrade.checks.base import Check
-    from kubectl_upgrade.cli.commands.explain_terms import Term
+    from kubectl_upgrade.cli.views.terms import Term
     from kubectl_upgrade.steps.base import Step
 
 _WIDTH = 100
@@ -69,7 +69,7 @@ def explain(
 
 def _terms_named(name: str, others: Sequence[str]) -> list[Term]:
     """The terms, warnings and fields of this name, or else its page. A UsageError may suggest `others`."""
-    from kubectl_upgrade.cli.commands.explain_terms import Term, terms
+    from kubectl_upgrade.cli.views.terms import Term, terms
 
     known = list(terms())
     if meanings := [term for term in known if term.name == name.partition("/")[0]]:

@@ -11,9 +11,9 @@ from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
 from kubectl_upgrade.cli.flags.hooks import print_hooks, warn_about_misnamed_hooks
 from kubectl_upgrade.cli.flags.repair import RepairFlags
-from kubectl_upgrade.cli.open_runs import check_open_run
-from kubectl_upgrade.cli.plan_file import output_file
-from kubectl_upgrade.cli.plan_origin import origin_of
+from kubectl_upgrade.cli.plan_files.open_runs import check_open_run
+from kubectl_upgrade.cli.plan_files.plan_file import output_file
+from kubectl_upgrade.cli.planning.plan_origin import origin_of
 from kubectl_upgrade.cli.planning.run_checks import checked_upgrade, print_choices
 from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.policy.choices import Choices, choices_from
@@ -84,7 +84,7 @@ def plan(
         world = connection.world()
         checked, how_to_continue = wait_for(world, _checked(world, chosen, output))
         from kubectl_upgrade.checks import blockers
-        from kubectl_upgrade.cli.usable_plan import usable_plan
+        from kubectl_upgrade.cli.planning.usable_plan import usable_plan
         from kubectl_upgrade.facts.pace import pace_of
         from kubectl_upgrade.planner.pools.undrained import no_drain_offer
         from kubectl_upgrade.review.estimate import estimate_beside_review

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from kubectl_upgrade.cli.applying.new_plan_advice import advising_on_new_plan
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
-from kubectl_upgrade.cli.new_plan_advice import advising_on_new_plan
-from kubectl_upgrade.cli.plan_file import PlanOrDirectory, is_wave, load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import PlanOrDirectory, is_wave, load_plan
 from kubectl_upgrade.cli.terminal.findings import print_check_results
 from kubectl_upgrade.cli.terminal.output import (
     Output,

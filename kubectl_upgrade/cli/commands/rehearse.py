@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.plan_file import STDIN, load_plan
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN, load_plan
 from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify, print_error
 from kubectl_upgrade.model.errors import PlanError, StepError, UpgradeError, UsageError, WindowClosedError
 
@@ -80,8 +80,8 @@ def rehearse(
     Without a PLAN, this is a demo: a check finds a blocker, and `apply` is killed and continued. --fault replaces that
     interruption.
     """
-    from kubectl_upgrade.cli.commands.demo import FROM
-    from kubectl_upgrade.cli.commands.faults import advice_for_missed, check_faults, parse_faults, print_faults
+    from kubectl_upgrade.cli.rehearsal.demo import FROM
+    from kubectl_upgrade.cli.rehearsal.faults import advice_for_missed, check_faults, parse_faults, print_faults
     from kubectl_upgrade.cli.terminal.progress import show_progress
     from kubectl_upgrade.cli.terminal.summary import print_facts, print_result
     from kubectl_upgrade.report.run_summary import REHEARSAL
@@ -189,8 +189,8 @@ async def _sample(
     model: ModelCluster, planned: list[Fault], show: Show, *, paced: bool, verbose: bool
 ) -> tuple[Plan, History]:
     """Rehearse `plan`, `show`, `prepare` and `apply` on a sample cluster. Faults happen during `apply` only."""
-    from kubectl_upgrade.cli.commands.demo import INTERRUPTION, Demo, shortened_progress
-    from kubectl_upgrade.cli.commands.faults import parse_faults
+    from kubectl_upgrade.cli.rehearsal.demo import INTERRUPTION, Demo, shortened_progress
+    from kubectl_upgrade.cli.rehearsal.faults import parse_faults
 
     demo = Demo(model, paced)
     plan = await demo.plan_and_review()
@@ -217,7 +217,7 @@ async def _apply(
 ) -> tuple[Plan, History]:
     """Apply the plan, and apply it again after each pause or fault, as a user would."""
     from kubectl_upgrade.cli.applying.perform import perform
-    from kubectl_upgrade.cli.commands.faults import Faults
+    from kubectl_upgrade.cli.rehearsal.faults import Faults
     from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
     from kubectl_upgrade.simulation.client.downloads import SimulatedDownloads
     from kubectl_upgrade.simulation.controllers.workload_faults import repair_workload

@@ -16,9 +16,9 @@ from kubectl_upgrade.cli.flags.choices import Surge
 from kubectl_upgrade.cli.flags.hooks import NoHooks, print_hooks, warn_about_misnamed_hooks
 from kubectl_upgrade.cli.flags.planning import Force, Waive, WaiveUntil, may_lose_names, waivers_of, with_drain_waiver
 from kubectl_upgrade.cli.flags.workers import RollbackWorkerFlags
-from kubectl_upgrade.cli.open_runs import check_open_run
-from kubectl_upgrade.cli.plan_file import load_plan, output_file
-from kubectl_upgrade.cli.plan_origin import origin_of
+from kubectl_upgrade.cli.plan_files.open_runs import check_open_run
+from kubectl_upgrade.cli.plan_files.plan_file import load_plan, output_file
+from kubectl_upgrade.cli.planning.plan_origin import origin_of
 from kubectl_upgrade.cli.planning.write_plan import write_plan
 from kubectl_upgrade.cli.terminal.findings import count_blockers, print_check_results
 from kubectl_upgrade.cli.terminal.output import notify

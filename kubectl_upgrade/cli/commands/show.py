@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.advice.apply_command import SOME_PLAN
-from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import HooksFlag, hooks_directory
 from kubectl_upgrade.cli.flags.hooks import hook_lines, hook_texts
-from kubectl_upgrade.cli.plan_file import STDIN, PlanOrDirectory, is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN, PlanOrDirectory, is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_text
 from kubectl_upgrade.cli.views.plan_review import review_text
@@ -93,7 +93,7 @@ def show(
     if kubeadm and not downloads:
         raise UsageError("--kubeadm is only used for the list of downloads", fix="add --downloads")
     if downloads:
-        from kubectl_upgrade.cli.commands.show_downloads import show_downloads
+        from kubectl_upgrade.cli.views.downloads import show_downloads
 
         if node or text or output is Output.MARKDOWN:
             raise UsageError("--downloads cannot be used with --node, --text or -o markdown", fix="remove that flag")

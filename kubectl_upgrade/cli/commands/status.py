@@ -10,7 +10,7 @@ import typer
 
 from kubectl_upgrade.advice.continuing import plan_command
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
-from kubectl_upgrade.cli.plan_file import STDIN, is_wave
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN, is_wave
 from kubectl_upgrade.cli.repair.unfinished import close_if_ended, upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import Output, as_text, for_display, json_line
 from kubectl_upgrade.cli.terminal.signals import wait_for

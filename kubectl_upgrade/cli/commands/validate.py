@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.plan_files.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data, write_text
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.names import POLICY_KIND
@@ -104,7 +104,7 @@ def _strict_errors(results: list[Json]) -> list[PlanError]:
 
 def _file(file: Path, allowed: frozenset[str]) -> tuple[Json, list[str]]:
     """The result as data and as lines of text."""
-    from kubectl_upgrade.cli.recognize_policy import is_policy
+    from kubectl_upgrade.cli.plan_files.recognize_policy import is_policy
     from kubectl_upgrade.repair.plans.schema import validate_any
 
     data = plan_bytes(file, may_be_policy=True)

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from kubectl_upgrade.cli import topics
-from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.kubectl_flags import KubectlFlags
 from kubectl_upgrade.cli.connecting.ssh_flags import ScriptSource, SshFlags, for_context
 from kubectl_upgrade.cli.flag_groups import with_flag_group
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.text.formatting import escape_for_terminal
@@ -48,7 +48,7 @@ class Connection(SshFlags, KubectlFlags):
             "--binaries-url",
             metavar="URL",
             help="Mirror for nodes with plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -58,7 +58,7 @@ class Connection(SshFlags, KubectlFlags):
             "--containerd-url",
             metavar="URL",
             help="Mirror of containerd's tarball, with {version} and {arch} in it.  [default: GitHub]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -68,12 +68,12 @@ class Connection(SshFlags, KubectlFlags):
             "--downloads-dir",
             metavar="DIR",
             help="Upload packages and images to the nodes from this directory, which `download` has filled.",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
     hooks: Annotated[
-        Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=topics.NODES, hidden=True)
+        Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=help_topics.NODES, hidden=True)
     ] = None
 
     def world(self) -> World:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.model.errors import UpgradeError
 
 if TYPE_CHECKING:
@@ -43,13 +43,19 @@ def _from_kubeconfig(kind: Any, ctx: typer.Context) -> list[str]:
 
 def _ignored(*names: str) -> Any:
     """A flag of kubectl that is accepted, but has no effect here."""
-    return typer.Option(*names, hidden=True, rich_help_panel=topics.UNLISTED)
+    return typer.Option(*names, hidden=True, rich_help_panel=help_topics.UNLISTED)
 
 
 def _flag(*names: str, metavar: str | None = None, text: str, **more: Any) -> Any:
     """A flag that `options` lists instead of `--help`, as in kubectl."""
     return typer.Option(
-        *names, metavar=metavar, help=text, hidden=True, show_default=False, rich_help_panel=topics.CONNECTION, **more
+        *names,
+        metavar=metavar,
+        help=text,
+        hidden=True,
+        show_default=False,
+        rich_help_panel=help_topics.CONNECTION,
+        **more,
     )
 
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
-from kubectl_upgrade.cli.config import Settings
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
 from kubectl_upgrade.cli.connecting.password_sources import sudo_password
+from kubectl_upgrade.cli.settings import Settings
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class SshFlags:
             "--ssh-user",
             metavar="USER",
             help="Log in to nodes as this user.",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
         ),
     ] = None
     ssh_become: Annotated[
@@ -52,7 +52,7 @@ class SshFlags:
         typer.Option(
             "--ssh-become",
             help="Become root with this command.  [default: sudo]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -62,7 +62,7 @@ class SshFlags:
             "--sudo-password-file",
             metavar="FILE",
             help="Read the sudo password from this file.  [default: $UPGRADE_CP_SUDO_PASSWORD, or ask]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -72,7 +72,7 @@ class SshFlags:
             "--ssh-bundle",
             metavar="uploaded|installed",
             help="Upload the scripts, or use installed ones (see `bundle`).  [default: uploaded]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -82,7 +82,7 @@ class SshFlags:
             "--ssh-config",
             metavar="FILE",
             help="ssh configuration instead of ~/.ssh/config; {context} is replaced by the context's name.",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -92,7 +92,7 @@ class SshFlags:
             "--ssh-jump",
             metavar="HOST",
             help="Jump host for reaching the nodes: [USER@]HOST[:PORT].",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -104,7 +104,7 @@ class SshFlags:
             metavar="HOST",
             help="Connect to a node's `address`, its `name`, a pattern such as {name}.example.com, or "
             "NODE=HOST,NODE=HOST.  [default: address]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None
@@ -114,7 +114,7 @@ class SshFlags:
             "--ssh-connections",
             metavar="N",
             help="Number of ssh clients at once.  [default: 32]",
-            rich_help_panel=topics.NODES,
+            rich_help_panel=help_topics.NODES,
             hidden=True,
         ),
     ] = None

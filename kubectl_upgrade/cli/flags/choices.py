@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.flags.hooks import NoHooks
 from kubectl_upgrade.cli.flags.maintenance import (
     ContainerdFlag,
@@ -53,7 +53,7 @@ Surge = Annotated[
     typer.Option(
         "--surge",
         help="Keep Deployments with one replica available: start the replacement before the pod stops.",
-        rich_help_panel=topics.DRAINS,
+        rich_help_panel=help_topics.DRAINS,
     ),
 ]
 
@@ -71,7 +71,7 @@ class PlanFlags(WorkerFlags):
             metavar="VERSION",
             help="Patch version for an intermediate minor; repeatable. Default: the newest that all control planes "
             "can install.",
-            rich_help_panel=topics.VERSION,
+            rich_help_panel=help_topics.VERSION,
         ),
     ] = None
     may_lose: MayLose = None
@@ -84,7 +84,7 @@ class PlanFlags(WorkerFlags):
             "--restart-once/--no-restart-once",
             help="Replace the components of a control plane and its kubelet in a single restart. Otherwise kubeadm "
             "restarts them one at a time.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = True
@@ -94,7 +94,7 @@ class PlanFlags(WorkerFlags):
             "--no-kubelet-via-endpoint",
             help="With --no-restart-once: keep a control plane's kubelet connected to the local API server while "
             "kubeadm replaces it. This is slower.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = False
@@ -103,7 +103,7 @@ class PlanFlags(WorkerFlags):
         typer.Option(
             "--no-trial",
             help="Do not test the new version on a copy of the data first.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = False
@@ -113,7 +113,7 @@ class PlanFlags(WorkerFlags):
             "--two-step",
             help="Let the new control planes emulate the current minor, then pause. The next `apply` completes the "
             "upgrade.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = False
@@ -122,7 +122,7 @@ class PlanFlags(WorkerFlags):
         typer.Option(
             "--reconfigure",
             help="Roll out the current kubeadm-config and kubelet-config, without an upgrade.",
-            rich_help_panel=topics.MAINTENANCE,
+            rich_help_panel=help_topics.MAINTENANCE,
         ),
     ] = False
     renew_certificates: Annotated[
@@ -130,7 +130,7 @@ class PlanFlags(WorkerFlags):
         typer.Option(
             "--renew-certificates",
             help="Renew the certificates that kubeadm manages, without an upgrade.",
-            rich_help_panel=topics.MAINTENANCE,
+            rich_help_panel=help_topics.MAINTENANCE,
         ),
     ] = False
     no_availability_probe: Annotated[
@@ -138,7 +138,7 @@ class PlanFlags(WorkerFlags):
         typer.Option(
             "--no-availability-probe",
             help="Do not measure the availability of the API during the upgrade.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = False
@@ -150,7 +150,7 @@ class PlanFlags(WorkerFlags):
         typer.Option(
             "--no-drain",
             help="Upgrade kubelets under running pods, which Kubernetes does not support. Needs --waive-until DATE.",
-            rich_help_panel=topics.DRAINS,
+            rich_help_panel=help_topics.DRAINS,
         ),
     ] = False
     surge: Surge = False

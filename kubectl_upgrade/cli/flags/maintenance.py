@@ -7,8 +7,8 @@ from typing import Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
-from kubectl_upgrade.cli.config import Settings, config_path
+from kubectl_upgrade.cli import help_topics
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.plan.types import CONTAINERD_MINOR
@@ -38,7 +38,7 @@ OsUpdatesFlag = Annotated[
         help="Install operating system updates while nodes are drained. Without a value, only security updates. "
         "Without --to, Kubernetes is not upgraded.",
         show_default=False,
-        rich_help_panel=topics.MAINTENANCE,
+        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 RebootFlag = Annotated[
@@ -48,7 +48,7 @@ RebootFlag = Annotated[
         help="Reboot nodes while they are drained. Default: only nodes that need it after --os-updates. Without --to, "
         "Kubernetes is not upgraded.",
         show_default=False,
-        rich_help_panel=topics.MAINTENANCE,
+        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 ContainerdFlag = Annotated[
@@ -58,7 +58,7 @@ ContainerdFlag = Annotated[
         metavar="VERSION",
         help="Move nodes to this version of containerd, such as 2.3 or 2.3.8, and reboot them. Without --to, "
         "Kubernetes is not upgraded.",
-        rich_help_panel=topics.MAINTENANCE,
+        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.completion import targets, waivable_checks
 from kubectl_upgrade.cli.flags.workload_names import workload_names
 from kubectl_upgrade.model.errors import UsageError
@@ -27,7 +27,7 @@ To = Annotated[
         help="v1.35.4, v1.35 (its newest patch) or latest-patch (of the current minor). Default: the newest patch of "
         "the next minor. Versions come from the package repositories of the control planes.",
         show_default=False,
-        rich_help_panel=topics.VERSION,
+        rich_help_panel=help_topics.VERSION,
     ),
 ]
 
@@ -63,7 +63,7 @@ ProbeWorkersFlag = Annotated[
     typer.Option(
         "--probe-workers",
         help="Workers to check over ssh. auto: all up to 200, else some of each pool.",
-        rich_help_panel=topics.RARE,
+        rich_help_panel=help_topics.RARE,
         hidden=True,
     ),
 ]
@@ -75,7 +75,7 @@ Waive = Annotated[
         metavar="CHECK=REASON@until=DATE",
         autocompletion=waivable_checks,
         help="Accept all findings of a check until DATE (YYYY-MM-DD); repeatable.",
-        rich_help_panel=topics.WAIVERS,
+        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 WaiveUntil = Annotated[
@@ -85,7 +85,7 @@ WaiveUntil = Annotated[
         metavar="DATE",
         help="Expiry date of --no-drain, --force and each --waive that has none, such as 2027-01-31.",
         show_default=False,
-        rich_help_panel=topics.WAIVERS,
+        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 MayLose = Annotated[
@@ -95,7 +95,7 @@ MayLose = Annotated[
         metavar="NAME",
         help="Accept that this workload (NAMESPACE/NAME) or namespace loses its local data, and pods without a "
         "controller; repeatable.",
-        rich_help_panel=topics.WAIVERS,
+        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 Force = Annotated[
@@ -103,7 +103,7 @@ Force = Annotated[
     typer.Option(
         "--force",
         help="Accept nodes that are marked as being upgraded (waives no-upgrade-in-process).",
-        rich_help_panel=topics.RARE,
+        rich_help_panel=help_topics.RARE,
         hidden=True,
     ),
 ]

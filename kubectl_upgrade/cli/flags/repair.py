@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.model.errors import UsageError
 
 # the other parameters of `plan` that a repair uses
@@ -22,7 +22,7 @@ class RepairFlags:
         typer.Option(
             "--repair",
             help="Diagnose the control plane over ssh, and plan its repair. Needs no API.",
-            rich_help_panel=topics.REPAIR,
+            rich_help_panel=help_topics.REPAIR,
         ),
     ] = False
     host: Annotated[
@@ -31,7 +31,7 @@ class RepairFlags:
             "--host",
             metavar="ADDRESS",
             help="With --repair: a node to start from; repeatable.",
-            rich_help_panel=topics.REPAIR,
+            rich_help_panel=help_topics.REPAIR,
         ),
     ] = None
     restore: Annotated[
@@ -40,7 +40,7 @@ class RepairFlags:
             "--restore",
             metavar="BACKUP|PATH",
             help="With --repair: restore this backup, or a snapshot on a control plane.",
-            rich_help_panel=topics.REPAIR,
+            rich_help_panel=help_topics.REPAIR,
         ),
     ] = None
 

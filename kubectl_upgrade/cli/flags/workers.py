@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Annotated, get_args
 
 import typer
 
-from kubectl_upgrade.cli import topics
+from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.completion import nodes
-from kubectl_upgrade.cli.config import seconds
+from kubectl_upgrade.cli.settings import seconds
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.plan.types import ClosingTime, TimeOfDay, TimeZone
 from kubectl_upgrade.model.plan.window import DAYS, Window, zone_of
@@ -50,7 +50,7 @@ class WorkerFlags:
             "--max-unavailable",
             metavar="N|P%",
             help="How many workers of a pool to upgrade at a time.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = "10%"
     max_failures: Annotated[
@@ -61,7 +61,7 @@ class WorkerFlags:
             max=10000,
             metavar="N",
             help="Stop when more than N workers of a pool have failed.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = 0
     canary: Annotated[
@@ -72,7 +72,7 @@ class WorkerFlags:
             max=10000,
             metavar="N",
             help="Upgrade N workers of each pool first, one at a time.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = 0
     soak: Annotated[
@@ -82,7 +82,7 @@ class WorkerFlags:
             parser=whole_seconds,
             metavar="TIME",
             help="Keep `apply` waiting this long after the canaries, such as 10m; at most 24h.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     pause_after_canary: Annotated[
@@ -90,7 +90,7 @@ class WorkerFlags:
         typer.Option(
             "--pause-after-canary",
             help="Stop after the canaries; the next `apply` continues.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = False
     select: Annotated[
@@ -100,7 +100,7 @@ class WorkerFlags:
             metavar="NODE|LABELS",
             autocompletion=nodes,
             help="Upgrade only these workers: a node name or a label selector; repeatable.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     exclude: Annotated[
@@ -111,7 +111,7 @@ class WorkerFlags:
             autocompletion=nodes,
             help="Do not upgrade these workers: a node name or a label selector; repeatable. With --repair: a control "
             "plane that is gone.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     drain_timeout: Annotated[
@@ -122,7 +122,7 @@ class WorkerFlags:
             metavar="TIME",
             help="Time limit for the whole drain of one node, such as 900 or 15m. By default, it is 15m without "
             "progress, which grace periods and probes can extend up to 2h.",
-            rich_help_panel=topics.DRAINS,
+            rich_help_panel=help_topics.DRAINS,
         ),
     ] = None
     on_drain_timeout: Annotated[
@@ -130,7 +130,7 @@ class WorkerFlags:
         typer.Option(
             "--on-drain-timeout",
             help="When a drain times out: stop the run, or skip that worker.",
-            rich_help_panel=topics.DRAINS,
+            rich_help_panel=help_topics.DRAINS,
         ),
     ] = OnDrainTimeout.STOP
     drain_limit: Annotated[
@@ -140,7 +140,7 @@ class WorkerFlags:
             parser=whole_seconds,
             metavar="TIME",
             help="Time limit for all drains of a pool in one apply.",
-            rich_help_panel=topics.RARE,
+            rich_help_panel=help_topics.RARE,
             hidden=True,
         ),
     ] = None
@@ -150,7 +150,7 @@ class WorkerFlags:
             "--window",
             metavar="WINDOW",
             help="Maintenance window for control planes and workers, " + _WINDOW_FIX,
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = ""
 
@@ -192,7 +192,9 @@ class RollbackWorkerFlags(WorkerFlags):
     """The same flags, with the help of `rollback`, which cannot leave a newer kubelet running."""
 
     # `rollback` refuses it, and says why
-    select: Annotated[list[str] | None, typer.Option("--select", rich_help_panel=topics.UNLISTED, hidden=True)] = None
+    select: Annotated[list[str] | None, typer.Option("--select", rich_help_panel=help_topics.UNLISTED, hidden=True)] = (
+        None
+    )
     exclude: Annotated[
         list[str] | None,
         typer.Option(
@@ -200,7 +202,7 @@ class RollbackWorkerFlags(WorkerFlags):
             metavar="NODE|LABELS",
             autocompletion=nodes,
             help="Leave out these workers because they are down: a node name or a label selector; repeatable.",
-            rich_help_panel=topics.WORKERS,
+            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
 

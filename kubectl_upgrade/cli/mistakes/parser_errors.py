@@ -7,8 +7,8 @@ from typing import Any
 
 from typer._click import exceptions as parser
 
+from kubectl_upgrade.cli.help_topics import UNLISTED
 from kubectl_upgrade.cli.mistakes.hints import instead_of_flag
-from kubectl_upgrade.cli.topics import UNLISTED
 from kubectl_upgrade.model.errors import UsageError
 
 _LIBRARY_WORDS = {

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.cli.plan_file import print_next_commands, write_text
+from kubectl_upgrade.cli.plan_files.plan_file import print_next_commands, write_text
 from kubectl_upgrade.cli.terminal.output import notify
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def write_plan(
     `command`: the one that made the plan. `origin`: its `origin_of`. `blockers`: how many the checks found.
     Raises PreflightError if they found none but the plan is unsafe; it is then written, so that it can be corrected.
     """
-    from kubectl_upgrade.cli.usable_plan import require_valid
+    from kubectl_upgrade.cli.planning.usable_plan import require_valid
     from kubectl_upgrade.operations.prepare import stages_to_prepare
     from kubectl_upgrade.planfile.write import write
 

@@ -10,7 +10,7 @@ from shlex import quote
 from typing import Any
 
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.plan_file import STDIN, name_of
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN, name_of
 from kubectl_upgrade.cli.policy.document import Policy
 from kubectl_upgrade.cli.policy.rules import violations
 from kubectl_upgrade.cli.terminal.output import notify

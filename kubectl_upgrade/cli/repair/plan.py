@@ -9,8 +9,8 @@ from pathlib import Path
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.planning import waivers_of
 from kubectl_upgrade.cli.flags.repair import RepairFlags
-from kubectl_upgrade.cli.open_runs import protect_from_repair
-from kubectl_upgrade.cli.plan_file import print_next_commands, write_text
+from kubectl_upgrade.cli.plan_files.open_runs import protect_from_repair
+from kubectl_upgrade.cli.plan_files.plan_file import print_next_commands, write_text
 from kubectl_upgrade.cli.terminal.findings import finding_lines
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.plan_file import load_any_plan
+from kubectl_upgrade.cli.plan_files.plan_file import load_any_plan
 from kubectl_upgrade.cli.terminal.ended_runs import notify_closed
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.model.names import REPAIR_RUN_SUFFIX

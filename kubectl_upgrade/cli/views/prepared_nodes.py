@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubectl_upgrade.cli.new_plan_advice import with_plan_command
+from kubectl_upgrade.cli.applying.new_plan_advice import with_plan_command
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.operations.prepare import Preparation, Prepared, stages_to_prepare

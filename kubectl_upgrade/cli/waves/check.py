@@ -7,11 +7,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubectl_upgrade.cli.connecting.connection import Connection
+from kubectl_upgrade.cli.planning.usable_plan import try_planning
 from kubectl_upgrade.cli.terminal.ended_runs import close_ended_run
 from kubectl_upgrade.cli.terminal.findings import result_data
 from kubectl_upgrade.cli.terminal.output import as_text
 from kubectl_upgrade.cli.terminal.suggested import complete_in_data, remember
-from kubectl_upgrade.cli.usable_plan import try_planning
 from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.flags import require_no_single_cluster
 from kubectl_upgrade.cli.waves.survey import ask_each

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
-from kubectl_upgrade.cli.plan_file import plan_bytes
+from kubectl_upgrade.cli.plan_files.plan_file import plan_bytes
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.waves.counter import Counter
 from kubectl_upgrade.model.errors import PlanError, UsageError

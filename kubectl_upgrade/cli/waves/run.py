@@ -14,9 +14,9 @@ from pathlib import Path
 from shlex import quote
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
-from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.flags.digest import require_digest
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import ProgressForm, json_line, notify
 from kubectl_upgrade.cli.terminal.suggested import remember
 from kubectl_upgrade.cli.waves.children import Children, Line

@@ -21,7 +21,7 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
-from kubectl_upgrade.cli.config import SETTINGS, Settings
+from kubectl_upgrade.cli.settings import SETTINGS, Settings
 from kubectl_upgrade.cli.views.run_report import Form, format_report
 from kubectl_upgrade.downloader.files import Files, writing
 from kubectl_upgrade.engine.apply import execute, preflight

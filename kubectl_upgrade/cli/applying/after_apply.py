@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kubectl_upgrade.cli.config import Settings, config_path
 from kubectl_upgrade.cli.connecting.connection import Connection, hooks_directory
+from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import error_lines, for_display, notify
 from kubectl_upgrade.cli.terminal.summary import result_lines
 from kubectl_upgrade.model.errors import AccessError, AlreadyDoneError, StoppedError, UpgradeError

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kubectl_upgrade.cli.app import PROG, TYPED_VALUES
-from kubectl_upgrade.cli.plan_file import STDIN
+from kubectl_upgrade.cli.plan_files.plan_file import STDIN
 
 if TYPE_CHECKING:
     import typer

@@ -42,7 +42,7 @@ def load_plan(path: Path) -> Plan:
 
 def load_any_plan(path: Path, typed: ApplyCommand | None = None) -> Plan | RepairPlan:
     """Like `load_plan`, for the commands that also take a repair plan. An error offers the plans of unfinished runs."""
-    from kubectl_upgrade.cli.open_runs import offering_recorded_plans
+    from kubectl_upgrade.cli.plan_files.open_runs import offering_recorded_plans
     from kubectl_upgrade.repair.plans.plan_file import load_any
 
     with offering_recorded_plans(typed):
@@ -107,7 +107,7 @@ def require_directory(file: Path) -> None:
 
 
 def _is_policy(file: Path) -> bool:
-    from kubectl_upgrade.cli.recognize_policy import is_policy
+    from kubectl_upgrade.cli.plan_files.recognize_policy import is_policy
     from kubectl_upgrade.documents.limits import read_limited
 
     try:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import typer
 
-from kubectl_upgrade.cli.plan_file import is_wave, name_of, plan_bytes
+from kubectl_upgrade.cli.plan_files.plan_file import is_wave, name_of, plan_bytes
 from kubectl_upgrade.cli.terminal.output import as_text, notify
 from kubectl_upgrade.cli.terminal.tables import table_lines
 from kubectl_upgrade.cli.waves.directory import read_wave

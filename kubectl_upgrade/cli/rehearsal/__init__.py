@@ -1,0 +1,1 @@
+"""The demo and the injected faults of `rehearse`."""
