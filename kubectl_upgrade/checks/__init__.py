@@ -1,5 +1,7 @@
-"""The registry of all checks, by their names in the plan file, and `run_checks`, which runs them, applies waivers and
-reports missing facts.
+"""Checks judge from the facts whether a cluster can be upgraded. Each topic has a package.
+
+This module registers them by their names in the plan file. `run_checks` runs them, applies waivers and reports missing
+facts.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,1 +1,1 @@
-"""Data types that all other packages share: versions, facts, findings, errors."""
+"""Data types that the other packages share: facts, versions, journal events and errors."""

@@ -1,4 +1,6 @@
-"""What upgrade and rollback plans share: the settings of a hop's order, and the parts of a plan around its hops."""
+"""Assembles the parts that upgrade and rollback plans share: the settings of a hop's order, and everything around the
+hops.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

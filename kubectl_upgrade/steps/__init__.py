@@ -1,4 +1,7 @@
-"""Every step by its name in the plan file. The steps of a module register themselves when it is imported here."""
+"""The steps that plans consist of: what each one declares, and what it does.
+
+`STEPS` has them by their names in the plan file. The steps of a module register themselves when it is imported here.
+"""
 
 from kubectl_upgrade.steps import forecast, hooks, retired, run_label, try_pod, waits  # noqa: F401 - importing a module registers its steps
 from kubectl_upgrade.steps.base import REGISTERED, Step

@@ -1,4 +1,4 @@
-"""Before a kubelet restarts under running pods, makes sure that it would admit them again."""
+"""Verifies, before a kubelet restarts under running pods, that it would admit those pods again."""
 
 from kubectl_upgrade.checks.drains.undrained import pod_readmission, rejections
 from kubectl_upgrade.engine.gates.drain_gate import require_drain_allowed

@@ -1,4 +1,4 @@
-"""Test pods that follow the stage with take-pod-baseline. They only run before the first change."""
+"""Runs additional test pods after the stage with take-pod-baseline, but only before the run's first change."""
 
 from collections.abc import Sequence
 from contextlib import suppress

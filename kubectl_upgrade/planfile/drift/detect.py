@@ -1,4 +1,4 @@
-"""Drift: changes to a cluster since its plan was made, except those that the run itself has made."""
+"""Detects *drift*: changes to a cluster since its plan was made, except those that the run itself has made."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, fields

@@ -1,4 +1,4 @@
-"""What each action in node/actions does to a simulated node, with durations from the lab.
+"""Simulates what each action in node/actions does to a node, with durations from the lab.
 
 Every action is in exactly one of `ACTIONS`, `WITHOUT_EFFECT` and `UNAVAILABLE`. An action that changes what facts or
 other actions read needs a function, the model, and an entry in `ACTIONS`.
