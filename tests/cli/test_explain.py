@@ -121,18 +121,14 @@ def test_steps_run_the_actions_that_explain_names(file: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["three-control-planes", "single-control-plane", "patch-night"])
-def test_no_default_is_named_that_plan_replaces(name: str) -> None:
-    """These example plans were made without flags for their steps."""
+def test_a_plan_leaves_out_every_default_that_is_explained(name: str) -> None:
     (file,) = (one for one in PLANS if one.stem == name)
     for hop in YAML(typ="safe").load(file)["hops"]:
         for step in (step for stage in hop["stages"] for step in stage["steps"]):
-            said = {value.name: value.default for value in values(STEPS[step["do"]])}
+            explained = {value.name: value.default for value in values(STEPS[step["do"]])}
             for field, value in step.get("with", {}).items():
                 text = json.dumps(value).strip('"')
-                if said.get(field, "").startswith("default "):
-                    assert said[field] == f"default {text}", (step["do"], field)
-                elif written := re.match(r"`plan` writes (\w+)", said.get(field, "")):
-                    assert written[1] in {text, "a"}, (step["do"], field)
+                assert explained[field] != f"default {text}", (step["do"], field)
 
 
 @pytest.mark.parametrize("name", ["prepareAhead", "keepMajority", "drainTimeout", "no-backup", "blocker/cgroup-v1"])

@@ -1,7 +1,11 @@
 """The commands of a pipeline accept a plan of the format v1 with the digests that its release has printed."""
 
+import json
+
 import pytest
 
+from kubectl_upgrade.model.run.journal_entry import last_event
+from kubectl_upgrade.model.run.journal_event import RunBegins
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.simulation.sample import from_plan
 from tests.compatibility.samples import SAMPLES
@@ -26,7 +30,8 @@ def test_it_is_prepared_and_applied_and_the_copy_of_its_run_has_the_same_digest(
     pinned = ("--context", "eu", "--digest", PLAN_DIGEST, "--yes")
     run("apply", fleet.plan_of("eu"), *pinned, "--pause-after", "backup", code=8)
     copy = fleet.home / "copy.yaml"
-    copy.write_text(run("runs", "plan"))
+    ((stored,),) = site.model.folder.runs.values()
+    copy.write_text(last_event([*map(json.loads, stored.entries)], RunBegins).plan)
     run("apply", copy, *pinned, "--pause-after", "first-control-plane", code=8)
     run("apply", fleet.plans, "--digest", DIRECTORY_DIGEST, "--yes")
     assert_upgraded(site.model, "v1.37.3")
