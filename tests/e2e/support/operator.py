@@ -40,13 +40,15 @@ class Operator:
     """the file in which actions are recorded, if any"""
     kubeconfig: Path | None = None
     """in place of the lab's"""
+    program: Path | None = None
+    """another installation of the plugin"""
 
     def start(self, *words: str) -> subprocess.Popen[str]:
         """Start the program, with pipes for stdout and stderr."""
         sys.stdout.write(f"$ kubectl upgrade-cp {' '.join(words)}\n")
         self._tell_recording(words)
-        program: tuple[str | Path, ...] = (Path(sys.executable).with_name("kubectl-upgrade_cp"),)
-        if self.traces or "COLLECT_TRACES" in os.environ:
+        program: tuple[str | Path, ...] = (self.program or Path(sys.executable).with_name("kubectl-upgrade_cp"),)
+        if not self.program and (self.traces or "COLLECT_TRACES" in os.environ):
             program = (sys.executable, "-m", "tests.traces.cli")
         traced = {"TRACES": str(self.traces)} if self.traces else {}
         return subprocess.Popen(
@@ -83,7 +85,7 @@ class Operator:
 
     def _tell_recording(self, words: tuple[str, ...]) -> None:
         """Other commands, such as `abort` and `status`, are judged by the last plan."""
-        if words[0] == "backups" or "--repair" in words:
+        if self.program or words[0] == "backups" or "--repair" in words:
             recording.without_list(self.lab)
         elif words[0] in {"prepare", "apply"}:
             named = Path(words[1])
