@@ -46,6 +46,15 @@ async def probe_hosts(
     return {machine.name: answer for machine, answer in zip(machines, answers, strict=True)}
 
 
+async def probe_host(nodes: Nodes, machine: Machine, *facts: str) -> HostFacts:
+    """Ask one machine. If it does not answer, each of these facts is Unknown, with the reason."""
+    host = (await probe_hosts(nodes, [machine], facts))[machine.name]
+    if isinstance(host, HostFacts):
+        return host
+    unknown: dict[str, Any] = {fact.partition(" ")[0].replace("-", "_"): host for fact in facts}
+    return HostFacts(**unknown)
+
+
 def _steady_clock(clock: Clock) -> Callable[[], float]:
     """A clock that counts seconds since 1970, and does not jump when the system time is changed."""
     offset = clock.now().timestamp() - clock.monotonic()

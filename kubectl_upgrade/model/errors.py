@@ -25,6 +25,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
+from http import HTTPStatus
 
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.text.redaction import redacted
@@ -192,6 +193,11 @@ class ApiError(AccessError):
         self.starting = starting
         self.retry_after = retry_after
         self.timed_out = timed_out
+
+    @property
+    def is_forbidden(self) -> bool:
+        """Whether the server has denied the request, and not merely because it is starting."""
+        return self.status == HTTPStatus.FORBIDDEN and not self.starting
 
 
 class ConnectTimeoutError(ApiError):

@@ -17,14 +17,14 @@ from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.gather import read_kubeadm_config
 from kubectl_upgrade.facts.nodes import known_nodes, read_nodes
-from kubectl_upgrade.facts.pods.read import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_apiserver_versions
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import NodeUnreachableError, PreflightError, StepError, StoppedError, UpgradeError
 from kubectl_upgrade.model.names import NAMESPACE
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
-from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
@@ -68,12 +68,12 @@ class _Source:
 
 async def _read_source(cluster: Cluster) -> _Source:
     config = await read_kubeadm_config(cluster)
-    images = [pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver"]
+    versions = await read_apiserver_versions(cluster)
     return _Source(
         name=config.cluster_name,
         uid=(await cluster.get(NAMESPACE))["metadata"]["uid"],
         ca_hash=ca_hash(await cluster.get(CA_PATH)),
-        version=min(filter(None, map(image_version, images)), default=config.kubernetes_version),
+        version=min(versions, default=config.kubernetes_version),
         nodes=await read_nodes(cluster),
     )
 

@@ -22,11 +22,10 @@ from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, retry_ssh
 from kubectl_upgrade.engine.run_state.run import Stop
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import AccessError, LockedError, NodeBusyError, NodeUnreachableError, UpgradeError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
-from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.world import Fence, Machine, World
@@ -53,7 +52,7 @@ class OpenNode:
     """of the command that is using the node"""
     guard: LoadGuard | None = None
     """for work that loads a control plane node"""
-    before: Maybe[HostFacts]
+    before: HostFacts
     """records of earlier actions"""
 
     def last_attempt(self, step_id: StepId) -> Attempt | None:
@@ -113,7 +112,7 @@ async def open_node(
     """Verify the node's identity, then upload our scripts and fence it. Raises LockedError if a run has fenced it."""
     await retry_ssh(world.clock, lambda: require_identity(world, machine, ca_hash))
     await _fence(world, machine)
-    before = (await probe_hosts(world.nodes, [machine], ("run",)))[machine.name]
+    before = await probe_host(world.nodes, machine, "run")
     return OpenNode(world=world, machine=machine, stop=stop, guard=guard, before=before)
 
 

@@ -10,13 +10,13 @@ from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retr
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.facts.certificates import CA_PATH, ca_hash
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods.read import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_apiserver_versions
 from kubectl_upgrade.facts.probe_hosts import probe_nodes
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.run.node_records import Backup, RepairCopy
 from kubectl_upgrade.model.unknown import Maybe, Unknown
-from kubectl_upgrade.model.versions import Version, image_version
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.standalone_actions import open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planner.selection.backups import needed_backups, version_after, version_before
@@ -84,8 +84,7 @@ async def find_backups(world: World) -> FoundBackups:
     held = await retry_api(world.clock, lambda: lock.holder(cluster), PREFLIGHT_RETRY_SECONDS)
     nodes = [node for node in await read_nodes(cluster) if node.control_plane]
     cluster_ca = ca_hash(await cluster.get(CA_PATH))
-    images = [pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver"]
-    newest = max(filter(None, map(image_version, images)), default=None)
+    newest = max(await read_apiserver_versions(cluster), default=None)
     hosts = await probe_nodes(world, nodes, ("identity", "backups", "repair-copies"))
     backups_by_node = {name: _backups(name, host, cluster_ca) for name, host in hosts.items()}
     known = {name: own for name, own in backups_by_node.items() if not isinstance(own, Unknown)}

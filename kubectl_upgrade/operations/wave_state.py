@@ -5,16 +5,14 @@ from dataclasses import replace
 
 from kubectl_upgrade.engine.campaigns.campaign import ClusterState, State, read_campaign_state
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
+from kubectl_upgrade.engine.remote.fences import available_run_records
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.api_reachable import STATUS_SECONDS
 from kubectl_upgrade.engine.run_state.retry import retry_api, unanswered
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, ApiError, PlanError, UpgradeError
-from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import NAMESPACE, PREPARE_RUN_ID
-from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.stages.targets import left_behind, rolled_out
 from kubectl_upgrade.steps.targets import machine
@@ -77,9 +75,5 @@ def _has_reached_target(plan: Plan, nodes: Sequence[NodeObject]) -> bool:
 
 async def _run_in_fences(world: World, plan: Plan) -> str:
     """The run that holds a control plane. It may be the reason why the API server does not answer."""
-    hosts = await probe_hosts(world.nodes, [machine(node) for node in plan.control_planes], ("run",))
-    records = (host.run for host in hosts.values() if isinstance(host, HostFacts))
-    return next(
-        (record.run for record in records if isinstance(record, RunRecord) and record.run not in {"", PREPARE_RUN_ID}),
-        "",
-    )
+    records = await available_run_records(world, [machine(node) for node in plan.control_planes])
+    return next((record.run for record in records.values() if record.run not in {"", PREPARE_RUN_ID}), "")

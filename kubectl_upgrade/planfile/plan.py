@@ -160,6 +160,10 @@ class Plan:
             names |= {node.name for node in self.control_planes}
         return frozenset(names)
 
+    def waives(self, check: str) -> bool:
+        """Whether it has a waiver for this check, whatever that waiver covers."""
+        return any(waiver.check == check for waiver in self.waivers)
+
     @property
     def waives_all_drains(self) -> bool:
         """Does it have a waiver `drain` with `covers: all`? The limits of `--no-drain` do not apply to that one."""

@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from kubectl_upgrade.facts.raw_objects import condition_of
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, RUN_LABEL
 from kubectl_upgrade.workloads.health import (
     API_SERVICE,
@@ -36,7 +37,7 @@ def node_health(raw: Json) -> NodeHealth:
     metadata, status = raw["metadata"], raw.get("status", {})
     name = metadata["name"]
     conditions: list[Json] = status.get("conditions") or []
-    condition: Json = next((reported for reported in conditions if reported["type"] == "Ready"), {})
+    condition = condition_of(raw, "Ready")
     ready = condition.get("status") == "True"
     reason = "" if ready else reason_and_message(condition) or "its kubelet has not reported a status"
     # extended resources have a domain. Only their presence counts, because some amounts follow the node's load
@@ -80,11 +81,5 @@ def api_service(raw: Json) -> Replica | None:
     """None for an API that kube-apiserver serves itself, which is always Available."""
     if not raw.get("spec", {}).get("service"):
         return None
-    conditions = raw.get("status", {}).get("conditions") or []
-    available: Json = next((condition for condition in conditions if condition["type"] == "Available"), {})
-    return Replica(
-        Workload(API_SERVICE, raw["metadata"]["name"]),
-        "",
-        available.get("status") == "True",
-        reason_and_message(available),
-    )
+    workload, available = Workload(API_SERVICE, raw["metadata"]["name"]), condition_of(raw, "Available")
+    return Replica(workload, node="", ready=available.get("status") == "True", reason=reason_and_message(available))

@@ -16,7 +16,7 @@ from math import inf
 from operator import itemgetter
 from typing import Any
 
-from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
+from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.pods.declared_times import probe_seconds, start_seconds
 from kubectl_upgrade.facts.pods.read import UNFINISHED, PdbMatcher, read_pdbs
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
@@ -357,7 +357,7 @@ class HealthReader:
         try:
             return await self.world.cluster.list_mapped(path, keep, shape=shape, labels=labels, fields=fields)
         except ApiError as error:
-            if error.status != FORBIDDEN or error.starting:
+            if not error.is_forbidden:
                 raise
             resource = path.rpartition("/")[2]
             self.notify(

@@ -9,7 +9,7 @@ from sys import intern
 from typing import NamedTuple
 
 from kubectl_upgrade.facts.pods.read import MIRROR, controller, qualified_kind
-from kubectl_upgrade.facts.raw_objects import is_ready
+from kubectl_upgrade.facts.raw_objects import condition_of, is_ready
 from kubectl_upgrade.model.cluster.workloads import may_serve_without_restarts
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.text.formatting import visible
@@ -116,11 +116,11 @@ def instance(pod: Json, now: float) -> Replica | None:
     if not reason and any(crash.may_recur(now) for crash in crashes):
         reason = "a container keeps restarting"
     ready = not reason
-    unschedulable = _condition(pod, "PodScheduled").get("reason") == "Unschedulable"
+    unschedulable = condition_of(pod, "PodScheduled").get("reason") == "Unschedulable"
     # the scheduler also reports Unschedulable while it preempts pods on the nominated node
     has_node = spec.get("nodeName") or pod.get("status", {}).get("nominatedNodeName")
     terminates_at = epoch_seconds(metadata.get("deletionTimestamp"))
-    changed_at = transition_time(_condition(pod, "Ready"))
+    changed_at = transition_time(condition_of(pod, "Ready"))
     return Replica(
         workload=workload,
         node=intern(spec.get("nodeName", "")),
@@ -163,7 +163,7 @@ def is_between_crashes(pod: Json, now: float) -> bool:
 
 def _failed_at(pod: Json, crashes: Iterable[_Crash]) -> float:
     """A container without a readiness probe is Ready whenever it runs, so each crash renews the pod's condition."""
-    changed = transition_time(_condition(pod, "Ready") or _condition(pod, "PodScheduled"))
+    changed = transition_time(condition_of(pod, "Ready") or condition_of(pod, "PodScheduled"))
     return min(filter(None, (changed, *(max(crash.first_at, created_at(pod)) for crash in crashes))), default=0)
 
 
@@ -221,7 +221,7 @@ def reason_of(pod: Json) -> str:
         return "Terminating"
     waiting = [state for status in container_statuses(pod) if (state := status.get("state", {}).get("waiting"))]
     # containers that wait for a failing init container say less than that one
-    causes = (*waiting, _condition(pod, "PodScheduled"), _condition(pod, "Ready"))
+    causes = (*waiting, condition_of(pod, "PodScheduled"), condition_of(pod, "Ready"))
     return next(filter(None, map(reason_and_message, causes)), pod.get("status", {}).get("phase", "Pending"))
 
 
@@ -235,12 +235,6 @@ def container_statuses(pod: Json) -> list[Json]:
     """Those of init containers come first."""
     status = pod.get("status", {})
     return [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
-
-
-def _condition(obj: Json, kind: str) -> Json:
-    return next(
-        (condition for condition in obj.get("status", {}).get("conditions") or [] if condition["type"] == kind), {}
-    )
 
 
 def _is_starting_component(pod: Json) -> bool:
@@ -257,9 +251,7 @@ def _crashes(pod: Json) -> Iterator[_Crash]:
         if container.get("restartCount", 0) < _RESTARTS or not (last.get("startedAt") and last.get("finishedAt")):
             continue
         restarted = container.get("state", {}).get("running", {}).get("startedAt") or last["finishedAt"]
-        began, ended, again = (
-            datetime.fromisoformat(text).timestamp() for text in (last["startedAt"], last["finishedAt"], restarted)
-        )
+        began, ended, again = map(epoch_seconds, (last["startedAt"], last["finishedAt"], restarted))
         if ended - began < _BACK_OFF_RESET_SECONDS:
             yield _Crash(ended, ended - began, again, container["restartCount"])
 
@@ -288,7 +280,7 @@ def owner_of(resource: str, obj: Json) -> tuple[Workload, Owner]:
     return workload, Owner(
         replicas=replicas,
         revisions=revisions,
-        failure=reason_and_message(_condition(obj, "ReplicaFailure")),
+        failure=reason_and_message(condition_of(obj, "ReplicaFailure")),
         match_labels=labels,
     )
 
@@ -311,7 +303,7 @@ def combine_owners(owners: Iterable[Owner]) -> Owner:
 def with_deployment(owner: Owner, deployment: Json) -> Owner:
     """Add what only the Deployment says. During a rollout, its ReplicaSets together want more pods than it does."""
     replicas = deployment["spec"].get("replicas", 1)
-    has_finished = _condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable"
+    has_finished = condition_of(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable"
     rolled_out = len(owner.revisions) == 1 and (
         has_finished or _max_unavailable(deployment, replicas, "25%") < replicas
     )

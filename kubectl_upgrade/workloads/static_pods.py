@@ -10,8 +10,7 @@ from dataclasses import dataclass, field
 from itertools import batched
 from math import inf
 
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
-from kubectl_upgrade.model.facts import HostFacts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.text.formatting import visible
 from kubectl_upgrade.workloads.health import NODE, STATIC_POD, Replica, Workload
@@ -65,8 +64,8 @@ class StaticPodJudge:
         names, now, pods = sorted(nodes), self.world.clock.now().timestamp(), []
         for some in batched(names, _NODES_PER_REQUEST, strict=False):
             fact = " ".join(("static-pods", *some))
-            host = (await probe_hosts(self.world.nodes, [asked], [fact]))[asked.name]
-            if isinstance(host, HostFacts) and not isinstance(host.static_pods, Unknown):
+            host = await probe_host(self.world.nodes, asked, fact)
+            if not isinstance(host.static_pods, Unknown):
                 pods += [replica(pod, now) for pod in host.static_pods]
         return [pod for pod in pods if pod is not None]
 
@@ -76,8 +75,8 @@ class StaticPodJudge:
         if node not in self.machines or now < self._search_at.get(workload, -inf):
             return
         self._search_at[workload] = now + _SEARCH_AGAIN_SECONDS
-        host = (await probe_hosts(self.world.nodes, [self.machines[node]], ("health",)))[node]
-        if isinstance(host, Unknown) or isinstance(host.health, Unknown) or host.health.rejection is None:
+        host = await probe_host(self.world.nodes, self.machines[node], "health")
+        if isinstance(host.health, Unknown) or host.health.rejection is None:
             return
         refusal = visible(host.health.rejection.text.replace('\\"', '"'))
         if f'-{node}"' in refusal:  # the name of a mirror pod

@@ -2,7 +2,6 @@
 
 from dataclasses import dataclass, replace
 from datetime import datetime
-from http import HTTPStatus
 from typing import Literal
 
 from kubectl_upgrade.engine.campaigns.campaign_results import Result, read_result
@@ -178,7 +177,7 @@ async def _read(world: World, plan: Plan, name: str, limit: float) -> tuple[lock
         try:
             return held, await read_result(world.cluster, name, digest(plan))
         except ApiError as error:
-            if name or error.status != HTTPStatus.FORBIDDEN or error.starting:
+            if name or not error.is_forbidden:
                 raise
             return held, None  # only campaigns need the permission to read their results
 

@@ -14,13 +14,12 @@ from kubectl_upgrade.engine.run_state.events import StepSays
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH, emulation, kubeadm_config
 from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import with_etcd_tag
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import ApiError, StepError
 from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.run.node_records import RunRecord
-from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.older_formats.marks import ETCD_TAG_ANNOTATION, etcd_pin
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.stages.targets import StageTarget, stage_targets, stages_of
@@ -46,7 +45,7 @@ async def return_kubelet(run: Run, target: NodeTarget) -> None:
     """
     if not isinstance(target, ControlPlane):
         return
-    host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
+    host = await probe_host(run.world.nodes, machine(target), "run")
     if not _is_via_endpoint(run, target, host):
         return
     await fence_node(run, target)
@@ -86,20 +85,19 @@ def _pairs(run: Run, target: NodeTarget) -> Iterator[tuple[StepId, StepId]]:
             yield stage_target.id_of(steps[KubeletViaEndpoint]), stage_target.id_of(steps[KubeletViaOwnApiserver])
 
 
-def _is_via_endpoint(run: Run, target: NodeTarget, host: Maybe[HostFacts]) -> bool:
+def _is_via_endpoint(run: Run, target: NodeTarget, host: HostFacts) -> bool:
     """Whether the run has started more kubelet-via-endpoint steps on the node than it has reverted.
 
     Only the node's records decide, because the plan may be a substitute for a lost one, with other steps.
     """
-    record = host.run if isinstance(host, HostFacts) else host
-    if not isinstance(record, RunRecord):
+    if not isinstance(host.run, RunRecord):
         raise StepError(
-            f"cannot read which actions have run on {target.name}: {record.reason}",
+            f"cannot read which actions have run on {target.name}: {host.run.reason}",
             fix=f"run abort again when it is reachable; {abort_without(target.name)}",
         )
     started: set[str] = set()
     reverted: set[str] = set()
-    for unit in record.units:
+    for unit in host.run.units:
         stem = unit.unit.rpartition("-")[0]
         if not stem.startswith(f"upgrade-cp-{run.short_id}-"):
             continue
@@ -110,7 +108,7 @@ def _is_via_endpoint(run: Run, target: NodeTarget, host: Maybe[HostFacts]) -> bo
     return len(started) > len(reverted)
 
 
-def _has_succeeded(host: Maybe[HostFacts], stem: str) -> bool:
+def _has_succeeded(host: HostFacts, stem: str) -> bool:
     last = newest_attempt(host, stem)
     return last is not None and (last.state, last.exit_code) == ("exited", 0)
 
@@ -120,7 +118,7 @@ def _undo_id(target: NodeTarget, action: str) -> StepId:
     return StepId("abort", "abort", target.name, action)
 
 
-def undo_runner(run: Run, target: NodeTarget, host: Maybe[HostFacts], action: str) -> ActionRunner:
+def undo_runner(run: Run, target: NodeTarget, host: HostFacts, action: str) -> ActionRunner:
     """Prepare to run the action. `host` has the fact `run`, by which a repeated abort finds its earlier attempt."""
     step_id = _undo_id(target, action)
     return ActionRunner(
@@ -173,7 +171,7 @@ async def _on_one_control_plane(run: Run, without: Collection[str], action: Acti
     for target in run.plan.control_planes:
         if target.name in without:
             continue
-        host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
+        host = await probe_host(run.world.nodes, machine(target), "run")
         try:
             await undo_runner(run, target, host, action.name)(action)
         except StepError as error:

@@ -7,9 +7,9 @@ from kubectl_upgrade.engine.remote.fences import fence_node, run_record
 from kubectl_upgrade.engine.run_state.retry import until
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.facts import HostFacts, Kubeadm, ManifestFiles
+from kubectl_upgrade.model.facts import Kubeadm, ManifestFiles
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.steps.restart import KEEP_REPLACEMENT, REVERT_REPLACEMENT
@@ -17,13 +17,14 @@ from kubectl_upgrade.steps.targets import NodeTarget, machine
 
 # a kubelet reports its status every 10 s
 _REPORT_SECONDS = 60
+_FACTS = ("run", "manifests", "kubeadm")
 
 
 async def end_replacement(run: Run, target: NodeTarget) -> None:
     """Keep the node's components if they become ready. Otherwise announce a restart with their previous files, and
     wait for it. StepError if they do not become ready either.
     """
-    host = await _probe(run, target)
+    host = await probe_host(run.world.nodes, machine(target), *_FACTS)
     await fence_node(run, target)
     run.note(f"{target.name}: the replacement of its components was interrupted; waiting for them to become ready")
     try:
@@ -43,14 +44,9 @@ async def end_replacement(run: Run, target: NodeTarget) -> None:
     await _await_kubelet_version(run, target)
 
 
-async def _probe(run: Run, target: NodeTarget) -> HostFacts:
-    host = (await probe_hosts(run.world.nodes, [machine(target)], ("run", "manifests", "kubeadm")))[target.name]
-    return host if isinstance(host, HostFacts) else HostFacts()
-
-
 async def _await_kubelet_version(run: Run, target: NodeTarget) -> None:
     """Wait until the Node shows the kubelet that runs now, because the abort's report takes the version from there."""
-    binaries = (await _probe(run, target)).kubeadm
+    binaries = (await probe_host(run.world.nodes, machine(target), *_FACTS)).kubeadm
     if not isinstance(binaries, Kubeadm):
         return
 

@@ -7,7 +7,6 @@ from operator import attrgetter
 
 from kubectl_upgrade.advice.lost_nodes import DELETE_NODE
 from kubectl_upgrade.checks.earlier_runs.other_upgrades import mark_of_others
-from kubectl_upgrade.engine.gates.drain_gate import is_cordoned_by_run
 from kubectl_upgrade.engine.health.leaving_workers import wait_while_leaving, watch_nodes
 from kubectl_upgrade.engine.health.node_records import NodeRecords
 from kubectl_upgrade.engine.run_state.retry import until
@@ -84,7 +83,7 @@ def require_nobody_else(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -
             fix="create a new plan",
             resumable=False,
         )
-    if any(waiver.check == "no-upgrade-in-process" for waiver in run.plan.waivers):
+    if run.plan.waives("no-upgrade-in-process"):
         return
     if marked := mark_of_others(node, run.short_id):
         raise StepError(
@@ -102,14 +101,13 @@ def node_of(worker: Worker, nodes: Sequence[NodeObject]) -> NodeObject | None:
 def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: bool) -> list[str]:
     """Names of the pool's nodes that are down, except those that this run is working on."""
     watch_nodes(run, (node for node in nodes if node.cordoned or not node.ready))
-    short_run_id = run.short_id
     disrupted = disrupted and is_down(run, worker, nodes)
     excused = run.working_on | ({worker.name} if disrupted else set())
     unrecovered = run.state(NodeRecords).recovering
     down = (
         node
         for node in nodes
-        if not node.ready or (not disrupted and (is_cordoned_by_run(node, short_run_id) or node.name in unrecovered))
+        if not node.ready or (not disrupted and (node.is_cordoned_by(run.short_id) or node.name in unrecovered))
     )
     pool = worker.pool.name
     return [node.name for node in down if run.pool_of.get(node.uid) == pool and node.name not in excused]
@@ -118,4 +116,4 @@ def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: b
 def is_down(run: Run, worker: Worker, nodes: Sequence[NodeObject]) -> bool:
     """Is the worker not Ready, or cordoned by this run?"""
     node = node_of(worker, nodes)
-    return node is not None and (not node.ready or is_cordoned_by_run(node, run.short_id))
+    return node is not None and (not node.ready or node.is_cordoned_by(run.short_id))

@@ -7,7 +7,6 @@ from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import StepError, awaiting
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World
@@ -64,20 +63,19 @@ async def _others_problem(world: World, plan: Plan, name: str, short_run_id: str
 
     A cordon or label that is not from this run is the earliest sign that someone else is about to stop a node.
     """
-    waived = {waiver.check for waiver in plan.waivers}
     for entry in plan.control_planes:
         # read the few control planes by name: a cluster may have thousands of Nodes
         node = await read_node(world.cluster, entry.name)
         if node is None or node.uid != entry.uid:
             return f"the plan's Node {entry.name} no longer exists"
-        marked = mark_of_others(node, short_run_id) if "no-upgrade-in-process" not in waived else None
+        marked = mark_of_others(node, short_run_id) if not plan.waives("no-upgrade-in-process") else None
         if marked:
             return f"{entry.name} {marked}"
         if entry.name == name:
             continue
         if not node.ready:
             return f"{entry.name} is not Ready"
-        if node.cordoned and not entry.cordoned and node.annotations.get(CORDON_ANNOTATION) != short_run_id:
+        if node.cordoned and not entry.cordoned and not node.is_cordoned_by(short_run_id):
             return (
                 f"{entry.name} was cordoned after the plan was created: find out why, then run `kubectl uncordon "
                 f"{entry.name}`"

@@ -12,9 +12,7 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.resume.evidence import read_phase
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StoppedError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.planfile.plan import Hop, Stage
 from kubectl_upgrade.planfile.stages.targets import StageTarget
 from kubectl_upgrade.steps.base import Step
@@ -78,8 +76,3 @@ def require_drain_limit(run: Run, hop: Hop, stage: Stage) -> None:
             f"{hop.id_of(stage)}: its drains have taken {taken:.0f} s in total, and the plan's limit is {limit} s",
             fix="see above for what delayed them, then run apply again to continue; each apply counts from zero",
         )
-
-
-def is_cordoned_by_run(node: NodeObject, short_run_id: str) -> bool:
-    """Whether this run has cordoned the node. Callers exclude nodes that the run is still upgrading."""
-    return node.cordoned and node.annotations.get(CORDON_ANNOTATION) == short_run_id

@@ -8,7 +8,6 @@ from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.pods.read import must_move
 from kubectl_upgrade.model.cluster.nodes import Pdb
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.draining.delays import pods_by_budget
 from kubectl_upgrade.steps.draining.drain import UncordonNode
@@ -98,8 +97,7 @@ class DrainTurns:
     async def _inherit(self, run: Run) -> None:
         nodes = await run.api(run.node_list.fresh)
         if self._inherited is None:
-            ours = (node for node in nodes if node.cordoned and node.annotations.get(CORDON_ANNOTATION) == run.short_id)
-            self._inherited = {node.name for node in ours} - self._needs.keys()
+            self._inherited = {node.name for node in nodes if node.is_cordoned_by(run.short_id)} - self._needs.keys()
             run.cordon_order[:0] = sorted(self._inherited)
 
 

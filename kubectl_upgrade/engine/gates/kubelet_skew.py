@@ -3,9 +3,9 @@
 from kubectl_upgrade.engine.run_state.history import non_disruptive_stages
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.pods.read import read_static_pods
+from kubectl_upgrade.facts.pods.read import read_apiserver_versions
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version, image_version
+from kubectl_upgrade.model.versions import KUBELET_MAY_LAG
 from kubectl_upgrade.planfile.plan import Hop
 from kubectl_upgrade.text.formatting import some_of
 
@@ -27,7 +27,9 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
         # ignore nodes that are down and not in the plan
         if hop.to.minors_above(node.kubelet) > KUBELET_MAY_LAG and (node.ready or node.uid in run.pool_of)
     ]
-    if not behind or _has_begun(run, hop) or any(v.minors_above(hop.to) >= 0 for v in await _apiserver_versions(run)):
+    if not behind or _has_begun(run, hop):
+        return
+    if any(server.minors_above(hop.to) >= 0 for server in await run.api(lambda: read_apiserver_versions(cluster))):
         return
     raise PreflightError(
         f"cannot start the upgrade to {hop.to}, because it would leave kubelets more than {KUBELET_MAY_LAG} minor "
@@ -40,10 +42,3 @@ async def require_supported_kubelets(run: Run, hop: Hop) -> None:
 def _has_begun(run: Run, hop: Hop) -> bool:
     non_disruptive = non_disruptive_stages(run.plan)
     return any(target.stage_id not in non_disruptive for target in run.history.begun_in(hop))
-
-
-async def _apiserver_versions(run: Run) -> set[Version]:
-    """Versions of the running API servers."""
-    pods = await run.api(lambda: read_static_pods(run.world.cluster))
-    versions = (image_version(pod.image) for pod in pods if pod.component == "kube-apiserver")
-    return {version for version in versions if version is not None}

@@ -6,7 +6,7 @@ The check changed-files cannot see an edit that is made during the run, or on a 
 from kubectl_upgrade.checks.packages.installed_packages import changed_files
 from kubectl_upgrade.engine.handlers.step_call import StepCall
 from kubectl_upgrade.facts.hosts.packages import changed_files_question
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.host.packaged_units import KEEP_EDITED_UNIT, Service, edited_units, lost_edit
 from kubectl_upgrade.model.unknown import Unknown
@@ -31,12 +31,11 @@ async def protect_containerd_unit(call: StepCall[ContainerdStep]) -> None:
 async def _protect[S: Step](call: StepCall[S], service: Service, question: str) -> None:
     run, node, check = call.run, call.node, changed_files.name
     covered = run.plan.covered_losses.get(check)
-    if covered is None and any(waiver.check == check for waiver in run.plan.waivers):
+    if covered is None and run.plan.waives(check):
         return  # this waiver has no limit
     if call.past.attempt(call.planned):
         return  # an earlier apply has passed this gate, and may have installed only a part of a package
-    host = (await probe_hosts(run.world.nodes, [machine(node)], [question]))[node.name]
-    files = host if isinstance(host, Unknown) else host.changed_files
+    files = (await probe_host(run.world.nodes, machine(node), question)).changed_files
     if isinstance(files, Unknown):
         run.note(f"{node.name}: could not check whether {service}.service was modified: {files.reason}")
         return

@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kubectl_upgrade.checks.add_ons.drained_webhooks import drained_webhooks
-from kubectl_upgrade.checks.base import Check
 from kubectl_upgrade.checks.drains.blocked_drains import disruption_budgets
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
 from kubectl_upgrade.engine.remote.actions import Attend, StillRuns, WorkEndedError
@@ -50,11 +49,7 @@ def drains_of(plan: Plan, hop: Hop, step: ForecastDrains, ignored: frozenset[str
 
 def blocks(plan: Plan, forecast: Forecast) -> bool:
     """Has the forecast found a deadlock or a permanent outage that the plan does not waive?"""
-    return bool(forecast.having(*_BLOCKING)) and not _is_waived(plan)
-
-
-def _is_waived(plan: Plan, check: Check = disruption_budgets) -> bool:
-    return any(waiver.check == check.name for waiver in plan.waivers)
+    return bool(forecast.having(*_BLOCKING)) and not plan.waives(disruption_budgets.name)
 
 
 def require_safe_drains(plan: Plan, forecast: Forecast, command: str) -> None:
@@ -118,7 +113,7 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
 async def _why_not_needed(call: StepCall[ForecastDrains], drains: Drains) -> str:
     if call.past.attempt(call.planned) is not None:
         return ""  # the copy of an interrupted apply may still be running, and blocks the node until it is finished
-    if _is_waived(call.run.plan):
+    if call.run.plan.waives(disruption_budgets.name):
         return f"{disruption_budgets.name} is waived"
     if await cannot_block(drains, call.run.world.cluster):
         return "there is no PodDisruptionBudget, and one node could take all evicted pods"
@@ -176,7 +171,7 @@ class Forecaster:
                 clock=clock,
                 progress=self.progress,
             )
-            if not _is_waived(self.plan, drained_webhooks):
+            if not self.plan.waives(drained_webhooks.name):
                 self._result = await with_webhook_deadlocks(self._result, self.world.cluster)
         except AccessError as error:
             self._result = Forecast(drains=self.drains.count, incomplete=error.message)

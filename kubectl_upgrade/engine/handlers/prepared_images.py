@@ -2,7 +2,7 @@
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
 from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_of_hop
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
@@ -36,8 +36,7 @@ async def confirm_images(drain: StepCall[Step]) -> None:
 async def _missing_images(pull: StepCall[PullImages]) -> tuple[str, ...]:
     run, node = pull.run, pull.node
     version, _repository, etcd, *_ = pull.step.action(node, run.plan.cluster_configuration).args
-    host = (await probe_hosts(run.world.nodes, [machine(node)], [f"prepared-images {version} {etcd}"]))[node.name]
-    missing = host if isinstance(host, Unknown) else host.prepared_images
+    missing = (await probe_host(run.world.nodes, machine(node), f"prepared-images {version} {etcd}")).prepared_images
     if isinstance(missing, Unknown):
         run.note(f"{node.name}: could not confirm that it still has the images of {version}: {missing.reason}")
         return ()

@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
 from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
 from kubectl_upgrade.engine.run_state.run import Run, step_context
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import events_of
@@ -47,7 +47,7 @@ async def recover_differences(run: Run, hop: Hop, stage: Stage) -> None:
             continue
         with suppress(UpgradeError):  # the report then names the differences as missing
             node, stem = machine(target), unit_stem(run.fence.run, step_id)
-            last = newest_attempt((await probe_hosts(nodes, [node], ("run",)))[node.name], stem)
+            last = newest_attempt(await probe_host(nodes, node, "run"), stem)
             if last and last.exit_code == 0:
                 output = (await nodes.wait(node, f"{stem}-{last.number}", 0)).output
                 await history.record(compare(output, hop.to, node).as_event(str(step_id)))

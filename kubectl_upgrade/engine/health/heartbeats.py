@@ -9,7 +9,6 @@ from datetime import datetime
 from typing import NamedTuple
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.shapes import LeaseShape
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
@@ -58,7 +57,7 @@ async def _read(run: Run) -> Mapping[str, _Heartbeat]:
     try:
         heartbeats = await run.api(lambda: run.world.cluster.list_mapped(_NODE_LEASES, _heartbeat, shape=LeaseShape))
     except ApiError as error:
-        if error.status != FORBIDDEN or error.starting:
+        if not error.is_forbidden:
             raise
         run.notify_once(
             "you may not list the Leases in kube-node-lease, so only the Nodes' Ready conditions show whether their "

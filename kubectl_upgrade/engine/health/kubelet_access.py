@@ -10,7 +10,7 @@ from http import HTTPStatus
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.cluster.apiserver import KubeletAnswer
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -95,8 +95,7 @@ def _control_plane_for(run: Run, node: str) -> ControlPlane:
 
 async def _ask(run: Run, node: str, kubelets: Sequence[str]) -> Maybe[Mapping[str, KubeletAnswer]]:
     asked = machine(_control_plane_for(run, node))
-    host = (await probe_hosts(run.world.nodes, [asked], [" ".join(("kubelet-access", *kubelets))]))[asked.name]
-    answers = host if isinstance(host, Unknown) else host.kubelet_access
+    answers = (await probe_host(run.world.nodes, asked, " ".join(("kubelet-access", *kubelets)))).kubelet_access
     if isinstance(answers, Unknown):
         run.notify_once(f"could not test whether the API server on {asked.name} reaches kubelets: {answers.reason}")
         return answers

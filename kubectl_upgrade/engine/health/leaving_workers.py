@@ -9,7 +9,6 @@ from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import StepError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.health import NODE, Health
 from kubectl_upgrade.world.polling import Polls
@@ -31,7 +30,7 @@ class WatchedNodes:
 def watch_nodes(run: Run, nodes: Iterable[NodeObject]) -> None:
     """Learn from a list of Nodes."""
     for node in nodes:
-        by_others = node.cordoned and node.annotations.get(CORDON_ANNOTATION) != run.short_id
+        by_others = node.cordoned and not node.is_cordoned_by(run.short_id)
         _watch(run, node.name, ready=node.ready, cordoned_by_others=by_others)
 
 

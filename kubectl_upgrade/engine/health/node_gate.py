@@ -21,7 +21,7 @@ from kubectl_upgrade.engine.health.recovery import Key, Recovery
 from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.result.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.facts.raw_objects import namespaced_name
 from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.model.errors import StepError
@@ -122,9 +122,7 @@ class _NodeComparison:
         """Ask a control plane node whether its API server is ready, because the pod's status shows that much later."""
         if _API_SERVER not in self.record.baseline.entries or self.name not in self.run.machines:
             return []
-        hosts = await probe_hosts(self.run.world.nodes, [self.run.machines[self.name]], ("apiserver",))
-        host = hosts[self.name]
-        apiserver = host if isinstance(host, Unknown) else host.apiserver
+        apiserver = (await probe_host(self.run.world.nodes, self.run.machines[self.name], "apiserver")).apiserver
         if isinstance(apiserver, Unknown) or apiserver.ready:
             return []
         state = f"is not Ready on {self.name}"

@@ -11,7 +11,6 @@ from kubectl_upgrade.steps.base import Permission
 from kubectl_upgrade.world import Cluster, Json
 
 REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-_FORBIDDEN = 403
 _LEASES = "coordination.k8s.io"
 _KUBE_SYSTEM = "kube-system"
 
@@ -90,7 +89,7 @@ async def _allowed(cluster: Cluster, permission: Permission) -> bool:
     try:
         answer = await cluster.dry_run_create(REVIEWS, access_review(permission))
     except ApiError as error:
-        if error.status != _FORBIDDEN or error.starting:
+        if not error.is_forbidden:
             raise
         raise AccessError(
             f"you lack the permission to create SelfSubjectAccessReviews: {error.message}",

@@ -5,14 +5,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
-from kubectl_upgrade.engine.remote.fences import run_records
+from kubectl_upgrade.engine.remote.fences import available_run_records, run_records
 from kubectl_upgrade.engine.remote.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import ApiError, LockedError, UsageError
-from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.names import TYPED_RUN_ID
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.planfile.plan import Plan, digest
@@ -58,11 +56,11 @@ async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str
     if held is not None:
         await wait_for_rebooting(world, plan, {held.step: world.clock.now()})
     records = await run_records(world, plan, without)
-    left = (
-        {}
-        if held is not None or offline or _matching_runs(records, wanted)
-        else await _left_on_workers(world, plan, without)
-    )
+    left: Mapping[str, RunRecord] = {}
+    if held is None and not offline and not _matching_runs(records, wanted):
+        # A run that was ended without a worker may be left there alone.
+        workers = [machine(t) for t in node_targets(plan) if isinstance(t, Worker) and t.name not in without]
+        left = await available_run_records(world, workers)
     run = held.run if held is not None else _only_match({**records, **left}, wanted)
     for name, record in records.items():
         if record.run not in {"", run}:
@@ -77,16 +75,6 @@ async def find_run(world: World, plan: Plan, wanted: str, without: frozenset[str
     seen = [record.epoch for record in {**records, **left}.values() if record.run == run]
     everywhere = all(record.run == run for record in records.values())
     return FoundRun(run, 1 + max([*seen, held.epoch if held is not None else 0]), held, offline, everywhere)
-
-
-async def _left_on_workers(world: World, plan: Plan, without: frozenset[str]) -> Mapping[str, RunRecord]:
-    """Records on workers. A run that was ended without a worker may be left there alone. Workers that do not answer are
-    ignored.
-    """
-    asked = [machine(t) for t in node_targets(plan) if isinstance(t, Worker) and t.name not in without]
-    hosts = await probe_hosts(world.nodes, asked, ("run",))
-    records = {name: host.run for name, host in hosts.items() if isinstance(host, HostFacts)}
-    return {name: record for name, record in records.items() if isinstance(record, RunRecord)}
 
 
 def _matching_runs(records: Mapping[str, RunRecord], wanted: str) -> set[str]:

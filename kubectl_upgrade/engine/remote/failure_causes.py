@@ -24,10 +24,9 @@ from kubectl_upgrade.engine.run_state.retry import GENERAL_FIX
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.health import health as parse_health
 from kubectl_upgrade.facts.pods.images import read_nodes_with
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.awaited import Awaited, AwaitedPod
 from kubectl_upgrade.model.errors import StepError, UpgradeError
-from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
@@ -153,8 +152,7 @@ class FailureCauses:
         async def explain(node: Machine) -> list[str]:
             notes = []
             async with self._attempt(f"ask {node.name} for the cause", _NODE_SECONDS):
-                host = (await probe_hosts(self.world.nodes, [node], ("health",)))[node.name]
-                health = host.health if isinstance(host, HostFacts) else host
+                health = (await probe_host(self.world.nodes, node, "health")).health
                 if isinstance(health, Unknown):
                     return [f"{node.name} could not be examined: {visible(health.reason)}"]
                 if cause := first_cause(node.name, health):
@@ -172,8 +170,7 @@ class FailureCauses:
 
     async def _save_diagnostics(self, error: StepError, node: Machine, file: str) -> None:
         async with self._attempt(f"save the diagnostics from {node.name}", _NODE_SECONDS):
-            host = (await probe_hosts(self.world.nodes, [node], ("evidence",)))[node.name]
-            evidence = host.evidence if isinstance(host, HostFacts) else host
+            evidence = (await probe_host(self.world.nodes, node, "evidence")).evidence
             if isinstance(evidence, str):
                 if where := await self.history.journal.keep(file, evidence):
                     error.add_note(f"diagnostics from {node.name} (logs, containers, disk usage): {where}")

@@ -11,7 +11,7 @@ from kubectl_upgrade.engine.run_state.retry import retry_ssh, run_limited
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.hosts.machine import identity
 from kubectl_upgrade.facts.nodes import read_nodes
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host, probe_hosts
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import (
     AccessError,
@@ -188,8 +188,7 @@ def _fenced_by(host: Maybe[HostFacts], run: str) -> bool:
 
 async def run_record(run: Run, target: NodeTarget) -> Maybe[RunRecord]:
     """The node's records of runs."""
-    host = (await probe_hosts(run.world.nodes, [machine(target)], ("run",)))[target.name]
-    return host if isinstance(host, Unknown) else host.run
+    return (await probe_host(run.world.nodes, machine(target), "run")).run
 
 
 async def run_records(world: World, plan: Plan, without: frozenset[str] = frozenset()) -> Mapping[str, RunRecord]:
@@ -210,6 +209,13 @@ async def read_run_records(world: World, machines: Sequence[Machine]) -> Mapping
             )
         records[name] = record
     return records
+
+
+async def available_run_records(world: World, machines: Sequence[Machine]) -> dict[str, RunRecord]:
+    """The records of those machines on which they can be read, by name."""
+    hosts = await probe_hosts(world.nodes, machines, ("run",))
+    records = {name: host.run for name, host in hosts.items() if isinstance(host, HostFacts)}
+    return {name: record for name, record in records.items() if isinstance(record, RunRecord)}
 
 
 def all_fenced(records: Mapping[str, RunRecord], fence: Fence) -> bool:

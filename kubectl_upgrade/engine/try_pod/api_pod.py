@@ -6,9 +6,8 @@ from contextlib import asynccontextmanager
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.engine.try_pod.manifest import blocking_taints, pod_manifest
 from kubectl_upgrade.engine.try_pod.scheduling import NoPodError, PodScheduling, UnschedulableError
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.model.facts import HostFacts
 from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.steps.targets import NodeTarget, machine
@@ -18,8 +17,7 @@ _LIFETIME_SECONDS = 300
 
 async def sandbox_image(run: Run, node: NodeTarget) -> Maybe[str]:
     """The image of the node's test pods."""
-    host = (await probe_hosts(run.world.nodes, [machine(node)], ("pod-test",)))[node.name]
-    pod_test = host.pod_test if isinstance(host, HostFacts) else host
+    pod_test = (await probe_host(run.world.nodes, machine(node), "pod-test")).pod_test
     return pod_test.image if isinstance(pod_test, PodTest) else pod_test
 
 

@@ -128,7 +128,7 @@ def _why_not_required(plan: Plan) -> str:
         return "the plan drains no node"
     if plan.is_rollback:
         return "the plan is a rollback"
-    if any(waiver.check == TakePodBaseline.NAME for waiver in plan.waivers):
+    if plan.waives(TakePodBaseline.NAME):
         return f"{TakePodBaseline.NAME} is waived"
     return ""
 

@@ -52,9 +52,8 @@ class _Tests:
 async def require_scheduler(drain: StepCall[Step]) -> None:
     """Raise StepError if the scheduler ignores a test pod, although it has placed one in this run."""
     run, tests = drain.run, drain.run.state(_Tests)
-    is_waived = any(waiver.check == TakePodBaseline.NAME for waiver in run.plan.waivers)
     has_test_pods = any(stage.has(is_a(TakePodBaseline, RebootStep)) for hop in run.plan.hops for stage in hop.stages)
-    if is_waived or not has_test_pods:
+    if run.plan.waives(TakePodBaseline.NAME) or not has_test_pods:
         return
     if any(drain.past.attempt(later) for later in drain.past.actions_after(drain.planned)):
         return  # an earlier apply has begun to change the node, and finishing it may be what repairs the scheduler

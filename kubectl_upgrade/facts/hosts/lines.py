@@ -25,6 +25,10 @@ class Lines:
     def all(self, key: str) -> tuple[str, ...]:
         return tuple(value.strip() for name, value in self._pairs if name == key)
 
+    def first(self, key: str) -> str:
+        """The first value of a key; empty if it is missing."""
+        return next(iter(self.all(key)), "")
+
     def one(self, key: str) -> str:
         """The value of a key that must come exactly once."""
         values = self.all(key)

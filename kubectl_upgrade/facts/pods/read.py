@@ -19,6 +19,7 @@ from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb, TaggedImage
 from kubectl_upgrade.model.facts import StaticPod
 from kubectl_upgrade.model.names import TEST_POD_LABEL, TEST_POD_NAMESPACES
 from kubectl_upgrade.model.unknown import Maybe, Unknown
+from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.text.redaction import redacted
 from kubectl_upgrade.world import Cluster, Json
@@ -272,6 +273,12 @@ async def read_static_pods(cluster: Cluster, node: str = "") -> tuple[StaticPod,
     """The control plane's pods of one node, or of all."""
     raw = await cluster.list(_SYSTEM_PODS, labels=_TIER, fields=f"spec.nodeName={node}" if node else "")
     return tuple(static_pod(pod) for pod in raw)
+
+
+async def read_apiserver_versions(cluster: Cluster) -> list[Version]:
+    """The versions in the images of the API servers' mirror pods."""
+    images = (pod.image for pod in await read_static_pods(cluster) if pod.component == "kube-apiserver")
+    return [version for version in map(image_version, images) if version is not None]
 
 
 async def read_advertised_endpoint(cluster: Cluster) -> str:

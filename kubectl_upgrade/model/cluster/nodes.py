@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from kubectl_upgrade.model.cluster.local_volumes import LocalVolume
 from kubectl_upgrade.model.cluster.placement import Placement, Taint
+from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.text.formatting import natural_sort_key
 
@@ -50,6 +51,9 @@ class NodeObject:
     @property
     def windows(self) -> bool:
         return self.labels.get("kubernetes.io/os") == "windows"
+
+    def is_cordoned_by(self, short_run_id: str) -> bool:
+        return self.cordoned and self.annotations.get(CORDON_ANNOTATION) == short_run_id
 
 
 def by_zone(node: NodeObject) -> Key:

@@ -107,10 +107,6 @@ class Etcd:
         return member.id == self.id if self.id and self.data else member.peer_url == self.peer_url
 
 
-def _first(lines: Lines, key: str) -> str:
-    return next(iter(lines.all(key)), "")
-
-
 def _id(value: int | str) -> str:
     return f"{int(value, 16) if isinstance(value, str) else value:x}" if value else ""
 
@@ -123,7 +119,7 @@ def _member(member_id: int | str, url: str, name: str, *, learner: bool = False)
 
 def _members(lines: Lines) -> tuple[Member, ...]:
     """Only a running etcd knows its learners: a database that etcd 3.5 has written may lack their promotion."""
-    if peers := _first(lines, "peers"):
+    if peers := lines.first("peers"):
         members = [
             _member(peer["id"], peer["peerURLs"][0], str(peer.get("name", "-")), learner=bool(peer.get("isLearner")))
             for peer in json.loads(peers)
@@ -139,17 +135,17 @@ def _members(lines: Lines) -> tuple[Member, ...]:
 
 def parse_data(lines: Lines) -> Data | None:
     """A database or a snapshot."""
-    status = json.loads(_first(lines, "status") or '[{"Status": {"header": {}}}]')[0]["Status"]
-    revision = int(status["header"].get("revision") or _first(lines, "revision") or 0)
+    status = json.loads(lines.first("status") or '[{"Status": {"header": {}}}]')[0]["Status"]
+    revision = int(status["header"].get("revision") or lines.first("revision") or 0)
     if not revision or lines.all("empty"):
         return None
     return Data(
         revision=revision,
         size=int(status.get("dbSize") or lines.one("bytes")),
-        written=int(_first(lines, "written") or 0),
+        written=int(lines.first("written") or 0),
         members=_members(lines),
         removed=frozenset(map(_id, lines.all("removed"))),
-        fingerprint=_first(lines, "fingerprint") or None,
+        fingerprint=lines.first("fingerprint") or None,
     )
 
 
@@ -172,18 +168,18 @@ def etcd(lines: Lines) -> Etcd | None:
     if not lines.all("peer-url"):
         return None
     status = json.loads(lines.one("status"))[0]["Status"] if lines.all("status") else {"header": {}}
-    alarms = json.loads(_first(lines, "alarms") or "{}").get("alarms") or ()
+    alarms = json.loads(lines.first("alarms") or "{}").get("alarms") or ()
     client = urlsplit(lines.one("client-url"))
     initial = (line.partition("=") for line in lines.all("initial-member"))
     backups = (line.partition(" ") for line in lines.all("backup-revision"))
     files = (map(int, line.split()) for line in lines.all("unreadable"))
     return Etcd(
-        id=_id(status["header"].get("member_id") or _first(lines, "member-id")),
-        cluster_id=_id(status["header"].get("cluster_id") or _first(lines, "cluster-id")),
+        id=_id(status["header"].get("member_id") or lines.first("member-id")),
+        cluster_id=_id(status["header"].get("cluster_id") or lines.first("cluster-id")),
         peer_url=lines.one("peer-url"),
         endpoint=f"{client.hostname}:{client.port}",
         data=parse_data(lines),
-        directory=_first(lines, "directory"),
+        directory=lines.first("directory"),
         unreadable=next((Data(revision=0, size=size, written=time, members=()) for size, time in files), None),
         running=bool(lines.all("running")),
         answers=bool(lines.all("status") and lines.all("running")),
@@ -191,7 +187,7 @@ def etcd(lines: Lines) -> Etcd | None:
         quorum=bool(lines.all("alarms")) and not lines.all("empty"),
         leader=status.get("leader", 0) == status["header"].get("member_id"),
         alarms=frozenset(_ALARMS[alarm["alarm"]] for alarm in alarms),
-        tag=_first(lines, "tag"),
+        tag=lines.first("tag"),
         has_log=not lines.all("no-log"),
         initial_members=tuple(_member("", url, name) for name, _, url in initial),
         unsupported=lines.all("unsupported"),

@@ -159,24 +159,20 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
     )
 
 
-def _first(lines: Lines, key: str) -> str:
-    return next(iter(lines.all(key)), "")
-
-
 def _services(lines: Lines) -> Services:
     free = (line.split(" ", 2) for line in lines.all("free"))
     nodes = (words for words in map(str.split, lines.all("node")) if words[2:])
     return Services(
         kubelet=lines.one("kubelet"),
         held=bool(lines.all("held")),
-        manifests=_first(lines, "manifests"),
-        service_account_key=_first(lines, "service-account-key"),
-        address=_first(lines, "address"),
-        version=image_version(_first(lines, "image")),
+        manifests=lines.first("manifests"),
+        service_account_key=lines.first("service-account-key"),
+        address=lines.first("address"),
+        version=image_version(lines.first("image")),
         free={purpose: (int(kib) * 1024, directory) for purpose, kib, directory in free},
         missing=lines.all("missing"),
         outdated=lines.all("outdated"),
-        readyz=_first(lines, "readyz"),
+        readyz=lines.first("readyz"),
         not_ready=tuple(filter(is_node_name, lines.all("not-ready"))),
         nodes={Machine(name, address): role for name, role, address in nodes},
     )

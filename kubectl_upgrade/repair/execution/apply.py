@@ -4,17 +4,15 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from hashlib import sha256
 
+from kubectl_upgrade.engine.remote.fences import available_run_records
 from kubectl_upgrade.engine.remote.inspect import inspect
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import ApplyOptions
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
 from kubectl_upgrade.model.errors import PlanError, StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.model.names import PLAN_REPAIR, REPAIR_RUN_SUFFIX
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import last_event
-from kubectl_upgrade.model.run.node_records import RunRecord
-from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.planfile.read import document_of
@@ -97,8 +95,7 @@ async def _resume(world: World, plan: RepairPlan, options: ApplyOptions) -> Repa
 
 
 async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str) -> RepairRun:
-    hosts = await probe_hosts(world.nodes, [node.machine for node in plan.nodes.values()], ["run"])
-    records = [host.run for host in hosts.values() if not isinstance(host, Unknown) and isinstance(host.run, RunRecord)]
+    records = (await available_run_records(world, [node.machine for node in plan.nodes.values()])).values()
     fences = [record for record in records if record.run.startswith(wanted) and record.run.endswith(REPAIR_RUN_SUFFIX)]
     if len({fence.run for fence in fences}) != 1:
         raise UsageError(

@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from math import inf
 
 from kubectl_upgrade.decisions.pod_destinations import Destinations
-from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods.affinity import PartnerReader
 from kubectl_upgrade.facts.pods.placement import list_volumes, read_volumes
@@ -55,7 +54,7 @@ class ImmovablePods:
                 try:
                     self._volumes = await list_volumes(self.cluster)
                 except ApiError as error:
-                    if error.status != FORBIDDEN or error.starting:
+                    if not error.is_forbidden:
                         raise
                     self._volumes = Unknown(error.message, needed=False)
                 self._volumes_read_at = self.clock.monotonic()

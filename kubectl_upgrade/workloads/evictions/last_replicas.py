@@ -14,7 +14,6 @@ from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.cluster.local_volumes import is_named
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.names import CORDON_ANNOTATION
 from kubectl_upgrade.workloads.evictions.holds import Hold, majority, minimum_ready
 from kubectl_upgrade.workloads.evictions.immovable_pods import ImmovablePods
 from kubectl_upgrade.workloads.excuses.rollouts import replicas_outside, untried_revisions
@@ -296,9 +295,7 @@ class LastReplicas:
         order = list(self._drains)
         later = order[order.index(name) :]
         return any(
-            node.cordoned
-            and node.annotations.get(CORDON_ANNOTATION) == self.health.short_run_id
-            and node.name not in later
+            node.is_cordoned_by(self.health.short_run_id) and node.name not in later
             for node in await read_nodes(self.health.world.cluster)
         )
 

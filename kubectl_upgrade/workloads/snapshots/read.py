@@ -10,7 +10,7 @@ from itertools import chain
 from math import inf
 from typing import Any, NamedTuple
 
-from kubectl_upgrade.facts.forbidden import FORBIDDEN
+from kubectl_upgrade.facts.raw_objects import condition_of
 from kubectl_upgrade.facts.shapes import JobShape, NodeHealthShape, OwnerShape, SnapshotPodShape
 from kubectl_upgrade.model.cluster.workloads import JOB
 from kubectl_upgrade.model.errors import ApiError
@@ -239,7 +239,7 @@ class _Reader:
         try:
             return await self.health.world.cluster.list_mapped(path, keep, shape=shape)
         except ApiError as error:
-            if error.status != FORBIDDEN or error.starting:
+            if not error.is_forbidden:
                 raise
             self.unread |= dict.fromkeys(parts, f"you may not list {path.rpartition('/')[2]}")
             return ()
@@ -304,7 +304,6 @@ def _devices(nodes: Iterable[_Node]) -> dict[str, dict[str, float]]:
 
 def _node(raw: Json) -> _Node:
     status = raw.get("status", {})
-    ready: Json = next((condition for condition in status.get("conditions") or () if condition["type"] == "Ready"), {})
     instances = node_health(raw).instances
     devices = {instance.workload.name for instance in instances if instance.workload.kind == DEVICE}
     amounts = allocatable_of(raw).items()
@@ -312,7 +311,7 @@ def _node(raw: Json) -> _Node:
         name=raw["metadata"]["name"],
         boot=status.get("nodeInfo", {}).get("bootID", "")[:4],
         created=created_at(raw),
-        ready_since=transition_time(ready),
+        ready_since=transition_time(condition_of(raw, "Ready")),
         instances=instances,
         taints=tuple(key for key in blocking_taints(raw) if not key.startswith(_CONDITION_TAINTS)),
         devices={name: amount for name, amount in amounts if name in devices and not _FOLLOWS_LOAD.search(name)},
