@@ -80,7 +80,7 @@ def record() -> list[tuple[float, list[str]]]:
                 elif time.monotonic() - last >= STEP:  # never record a partial frame
                     last = time.monotonic()
                     rows = _rows(screen)
-                    if not frames and not any(rows):  # no output yet
+                    if not frames and "follows in" not in "".join(rows):  # open with the first complete result
                         began = last
                         continue
                     frames.append((last - began, rows))

@@ -9,6 +9,7 @@ import pytest
 from ruamel.yaml import YAML
 
 from kubectl_upgrade.checks import CHECKS
+from kubectl_upgrade.cli import manual
 from kubectl_upgrade.cli.commands.explain import explain, values
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.planfile.read import load_checked
@@ -36,8 +37,8 @@ def test_without_a_name_it_lists_every_check_step_and_stage(capsys: pytest.Captu
     explain("")
     lines = capsys.readouterr().out.splitlines()
     listed = {line[2:].split()[0] for line in lines if line[:2] in {"* ", "  "}}
-    assert {name for name in listed if "/" not in name} == {*CHECKS, *CURRENT_STEPS, *STAGES}
-    assert {"guides/troubleshooting", "reference/glossary"} <= listed
+    assert listed == {*CHECKS, *CURRENT_STEPS, *STAGES, *manual.titles()}
+    assert {"guides/troubleshooting", "reference/glossary", "updating", "security"} <= listed
     assert "pin-etcd" in STEPS.keys() - CURRENT_STEPS.keys()
     starred = {line.split()[1] for line in lines if line.startswith("* ")}
     assert {"etcd-healthy", "package-lock"}.isdisjoint(starred)
