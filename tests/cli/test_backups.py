@@ -6,7 +6,6 @@ import json
 import pytest
 
 from kubectl_upgrade.cli.commands.backups import _print, prune
-from kubectl_upgrade.cli.terminal.output import Output
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import AccessError, LockedError, PreflightError, StoppedError, UsageError
 from kubectl_upgrade.model.names import LOCK_PATH
@@ -31,7 +30,7 @@ async def upgraded():
     return operator, f"{runs[0]}-{FIRST}", f"{runs[1]}-{SECOND}"
 
 
-async def listed(operator, capsys, output=Output.TEXT):
+async def listed(operator, capsys, output="text"):
     """What the command prints."""
     world = simulated_world(operator.model)
     capsys.readouterr()
@@ -66,7 +65,7 @@ async def test_each_backup_is_listed_with_its_rollback(capsys):
         [old, FIRST, "to", "v1.35.4", "no", "cp1,", "cp2,", "cp3"],
     ]
     assert all(row.endswith("72 MiB") for row in rows)
-    data = json.loads((await listed(operator, capsys, Output.JSON)).out)
+    data = json.loads((await listed(operator, capsys, "json")).out)
     assert data["unknown"] == []
     found = data["backups"][0]
     assert (found["name"], found["needed"], found["complete"]) == (new, True, True)
@@ -211,7 +210,7 @@ async def test_the_copies_of_repairs_are_listed(capsys):
     operator = repaired()
     printed = await listed(operator, capsys)
     golden.check(printed.out + printed.err, OLD_DATA, OLD_KEYS, "cp2")
-    copies = json.loads((await listed(operator, capsys, Output.JSON)).out)["repairCopies"]
+    copies = json.loads((await listed(operator, capsys, "json")).out)["repairCopies"]
     assert {(one["node"], one["name"]) for one in copies} == {
         (node, name) for node in NODES[:2] for name in (OLD_DATA, OLD_KEYS)
     }

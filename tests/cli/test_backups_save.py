@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.cli.commands.backups import _print, _yes, prune
-from kubectl_upgrade.cli.terminal.output import Output, notify
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.views.saved_backup import save
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import AccessError, LockedError, StepError, StoppedError
@@ -35,7 +35,7 @@ async def saved(operator, keep=None, to=None, after=0):
     await asyncio.sleep(after)
     world, directory = simulated_world(operator.model), to and BackupDirectory.at(to)
     backup = OnDemandBackup(world=world, keep=keep, copy_to=directory, stop=Stop(), notify=notify)
-    await save(backup, Output.JSON)
+    await save(backup, "json")
     return backup.id
 
 
@@ -92,7 +92,7 @@ async def test_retention_and_prune_keep_each_others_backups(capsys):
     await prune(world, (), None, Stop(), _yes)
     assert stored(operator) == [run, *ids[1:]]
     capsys.readouterr()
-    _print(await find_backups(world), Output.JSON, world.clock.now())
+    _print(await find_backups(world), "json", world.clock.now())
     listed = json.loads(capsys.readouterr().out)["backups"]
     assert [(one["onDemand"], one["needed"]) for one in listed] == [(True, False), (True, False), (False, True)]
     await prune(world, ids[1:], None, Stop(), _yes)
@@ -131,7 +131,7 @@ async def test_the_advice_is_that_of_each_nodes_own_error():
     world = Operator(sample(1, 0)).world()
     backup = OnDemandBackup(world=replace(world, nodes=WrongMode()), keep=5, copy_to=None, stop=Stop(), notify=notify)
     with golden.raises(AccessError, "-> run chmod"):
-        await save(backup, Output.JSON)
+        await save(backup, "json")
 
 
 async def test_a_lost_connection_only_delays_the_backups():

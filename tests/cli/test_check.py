@@ -124,8 +124,8 @@ def test_what_a_check_could_not_see_is_no_success(model: ModelCluster, capsys: p
 
 
 def test_json_and_yaml_have_the_same_content(unhealthy: ModelCluster) -> None:
-    report = json.loads(printed_check(unhealthy, Output.JSON))
-    assert report == yaml.safe_load(printed_check(unhealthy, Output.YAML))
+    report = json.loads(printed_check(unhealthy, "json"))
+    assert report == yaml.safe_load(printed_check(unhealthy, "yaml"))
     assert list(report) == ["cluster", "from", "to", "checks"]
     assert (report["cluster"], report["from"], report["to"]) == ("sample", "v1.34.4", "v1.35.4")
     assert all(list(entry) == KEYS for entry in report["checks"])
@@ -142,7 +142,7 @@ def test_a_waived_finding_does_not_block(model: ModelCluster, capsys: pytest.Cap
     model.publish_configuration()
     with pytest.raises(PreflightError):
         run_command(check, model)
-    run_command(check, model, waive=["cgroup-v1=soon@until=2999-01-01"], output=Output.JSON)
+    run_command(check, model, waive=["cgroup-v1=soon@until=2999-01-01"], output="json")
     out = capsys.readouterr().out
     report = json.loads(out[out.index("{") :])
     (found,) = [entry for entry in report["checks"] if entry["check"] == "cgroup-v1"]
@@ -218,7 +218,7 @@ def test_applying_again_is_suggested_only_where_it_helps() -> None:
 def test_no_version_is_chosen_without_an_answer_of_every_control_plane(model: ModelCluster) -> None:
     model.nodes["cp2"].up = False
     with pytest.raises(PreflightError, match="cp2: "):
-        printed_check(model, Output.TABLE)
+        printed_check(model, "table")
 
 
 @pytest.mark.slow

@@ -8,7 +8,6 @@ from itertools import pairwise
 import pytest
 
 from kubectl_upgrade.cli.applying.perform import perform
-from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.cli.terminal.progress import show_progress
 from kubectl_upgrade.cli.terminal.signals import WaitPrinter
 from kubectl_upgrade.cli.terminal.summary import print_summary
@@ -69,7 +68,7 @@ async def log_of_apply(operator, plan, *, verbose=False):
     world, log = operator.world(), Log()
     waits = asyncio.create_task(print_waits(slow_ssh))
     with redirect_stderr(log), suppress(StepError):
-        with show_progress(world.clock, plan, ProgressForm.AUTO, verbose=verbose) as watch:
+        with show_progress(world.clock, plan, "auto", verbose=verbose) as watch:
             history = await perform(world, plan, ApplyOptions(who="ops", watch=watch, stop=Stop()), confirm=False)
         print_summary(plan, history)
     waits.cancel()
@@ -115,7 +114,7 @@ async def test_prepare_counts_its_nodes_and_forgets_a_failed_step():
     operator = Operator(sample(3, 1, FROM))
     plan, world, log = await operator.plan(TO), operator.world(), Log()
     operator.model.faults.add(Fault(kind="action-fails", node="w1", action="apt-fetch-packages"))
-    with redirect_stderr(log), show_progress(world.clock, plan, ProgressForm.AUTO) as watch:
+    with redirect_stderr(log), show_progress(world.clock, plan, "auto") as watch:
         await Preparation(world=world, plan=plan, watch=watch, stop=Stop()).prepare()
     assert log.longest_silence <= 30
     assert lines_with(log.getvalue(), "of 4 nodes")

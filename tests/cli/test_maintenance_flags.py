@@ -31,9 +31,9 @@ def test_the_value_of_os_updates_is_optional() -> None:
     ("flags", "expected"),
     [
         ((None, None), None),
-        ((OsUpdates.SECURITY, None), Maintenance(updates="security", reboot="needed")),
-        ((OsUpdates.ALL, Reboot.NEVER), Maintenance(updates="all", reboot="never")),
-        ((None, Reboot.ALWAYS), Maintenance(reboot="always")),
+        (("security", None), Maintenance(updates="security", reboot="needed")),
+        (("all", "never"), Maintenance(updates="all", reboot="never")),
+        ((None, "always"), Maintenance(reboot="always")),
     ],
 )
 def test_flags_say_what_is_done(flags: tuple[OsUpdates | None, Reboot | None], expected: Maintenance | None) -> None:
@@ -43,17 +43,17 @@ def test_flags_say_what_is_done(flags: tuple[OsUpdates | None, Reboot | None], e
 def test_without_a_version_only_flags_keep_kubernetes_where_it_is(settings: Path) -> None:
     settings.write_text("osUpdates: all\nreboot: always\n")
     assert maintenance_of(None, None) == Maintenance(updates="all", reboot="always")
-    assert maintenance_of(OsUpdates.NONE, None) is None
+    assert maintenance_of("none", None) is None
     assert not only_maintains(None, None, version="")
-    assert not only_maintains(OsUpdates.NONE, None, version="")
-    assert not only_maintains(OsUpdates.ALL, None, version="v1.37")
-    assert only_maintains(OsUpdates.ALL, None, version="")
-    assert only_maintains(None, Reboot.NEEDED, version="")
+    assert not only_maintains("none", None, version="")
+    assert not only_maintains("all", None, version="v1.37")
+    assert only_maintains("all", None, version="")
+    assert only_maintains(None, "needed", version="")
 
 
 def test_a_flag_that_would_do_nothing_is_refused() -> None:
     with golden.raises(UsageError, "--reboot"):
-        maintenance_of(None, Reboot.NEVER)
+        maintenance_of(None, "never")
 
 
 @pytest.mark.parametrize("to", ["", "v1.37"])
@@ -69,6 +69,6 @@ def test_containerd_needs_one_of_its_versions(text: str) -> None:
 
 
 def test_containerd_needs_a_reboot() -> None:
-    options = Options(maintenance=maintenance_of(OsUpdates.ALL, Reboot.NEVER))
+    options = Options(maintenance=maintenance_of("all", "never"))
     with golden.raises(UsageError, "--containerd"):
-        with_containerd(options, "2.3", Reboot.NEVER, version="")
+        with_containerd(options, "2.3", "never", version="")

@@ -17,7 +17,6 @@ import pytest
 from rich.console import Console
 
 from kubectl_upgrade.cli.terminal.live_progress import LiveProgress
-from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress, Throttle, show_progress
 from kubectl_upgrade.engine.run_state.events import (
     ApiAsked,
@@ -228,7 +227,7 @@ def test_json_events_keep_their_fields(capsys: pytest.CaptureFixture[str]) -> No
 
 
 def test_the_last_event_says_how_the_run_ended(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(StepError), show_progress(Watch(), PLAN, ProgressForm.JSON):
+    with pytest.raises(StepError), show_progress(Watch(), PLAN, "json"):
         raise StepError("w1 failed", fix="correct it")
     first, last = map(json.loads, capsys.readouterr().out.splitlines())
     assert (first["event"], first["to"]) == ("begins", "v1.37.3")

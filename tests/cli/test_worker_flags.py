@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.cli.flags.workers import OnDrainTimeout, WorkerFlags, window_of
+from kubectl_upgrade.cli.flags.workers import WorkerFlags, window_of
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.plan.window import Day, Window
 from kubectl_upgrade.planner.options import PoolOptions, Selection
@@ -54,7 +54,7 @@ def test_flags_become_options_of_the_planner() -> None:
         soak=600,
         pause_after_canary=True,
         max_failures=2,
-        on_drain_timeout=OnDrainTimeout.SKIP_NODE,
+        on_drain_timeout="skip-node",
         drain_limit=7200,
         select=["tier=web"],
         exclude=["w1"],

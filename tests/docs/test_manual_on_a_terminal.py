@@ -8,7 +8,6 @@ import pytest
 
 from kubectl_upgrade.cli import manual
 from kubectl_upgrade.cli.commands.explain import explain
-from kubectl_upgrade.cli.terminal.output import Output
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGES = [f"{part}/{file.stem}" for part in ("guides", "reference") for file in sorted(DOCS.glob(f"{part}/*.md"))]
@@ -85,6 +84,6 @@ def test_every_term_of_the_glossary_is_explained(explained):
 
 
 def test_a_page_is_available_as_json(explained):
-    (page,) = json.loads(explained("guides/install/uninstall", output=Output.JSON))
+    (page,) = json.loads(explained("guides/install/uninstall", output="json"))
     assert page["kind"] == "page"
     assert "pipx uninstall" in page["what"]

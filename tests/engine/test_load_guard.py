@@ -8,7 +8,6 @@ from itertools import pairwise
 
 import pytest
 
-from kubectl_upgrade.cli.terminal.output import Output
 from kubectl_upgrade.cli.views.saved_backup import save
 from kubectl_upgrade.engine.run_state.run import Limits, Stop
 from kubectl_upgrade.model.errors import StepError, StoppedError
@@ -75,7 +74,7 @@ def errors_of(preparation):
 
 async def save_backup(operator, world=None):
     world, stop = world or operator.world(), Stop(command="backups save")
-    await save(OnDemandBackup(world=world, keep=5, copy_to=None, stop=stop, notify=print), Output.TEXT)
+    await save(OnDemandBackup(world=world, keep=5, copy_to=None, stop=stop, notify=print), "text")
 
 
 @pytest.mark.repeated

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tarfile
 from pathlib import Path
+from typing import get_args
 from zipfile import ZipFile
 
 import pytest
@@ -140,7 +141,7 @@ async def test_a_report_names_the_commit_of_the_run_and_a_plan_names_none():
     options = ApplyOptions(who="ann", tool="0.2.0+g0123abcd", watch=lambda _: None, stop=Stop())
     await execute(world, await preflight(world, plan, "", None), options)
     ((run,),) = model.folder.runs.values()
-    for form in Form:
+    for form in get_args(Form):
         report = format_report(run.run, [json.loads(entry) for entry in run.entries], form)
         assert options.tool in report
         assert full_version() in report

@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from typing import get_args
 
 import pytest
 
@@ -199,8 +200,8 @@ async def test_the_report_of_a_resumed_repair():
     site, plan = await paused("quorum", "restore")
     await site.apply(plan)
     (run,) = site.folder.runs[plan.cluster.uid]
-    reports = {form: format_report(run.run, [*map(json.loads, run.entries)], form) for form in Form}
-    data = json.loads(reports[Form.JSON])
+    reports = {form: format_report(run.run, [*map(json.loads, run.entries)], form) for form in get_args(Form)}
+    data = json.loads(reports["json"])
     assert (data["state"], data["nodes"]) == ("done", {"done": 3, "planned": 3})
-    assert "repair/rejoin" in reports[Form.MARKDOWN]
-    assert "cp3" in reports[Form.HTML]
+    assert "repair/rejoin" in reports["markdown"]
+    assert "cp3" in reports["html"]

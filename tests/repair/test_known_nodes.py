@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from kubectl_upgrade.cli.flags.planning import ProbeWorkers, requested_version
+from kubectl_upgrade.cli.flags.planning import requested_version
 from kubectl_upgrade.cli.planning.run_checks import checked_upgrade
 from kubectl_upgrade.cli.policy.choices import Choices
 from kubectl_upgrade.engine.run_state.run import Stop
@@ -21,7 +21,7 @@ from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 from tests.repair.model import CA
 
 COMMANDS = {
-    "plan": lambda world: checked_upgrade(world, Choices(requested_version("", ""), Options(), ProbeWorkers.AUTO)),
+    "plan": lambda world: checked_upgrade(world, Choices(requested_version("", ""), Options(), "auto")),
     "backups save": lambda world: OnDemandBackup(world=world, keep=1, copy_to=None, stop=Stop(), notify=print).save(),
 }
 

@@ -7,7 +7,6 @@ import pytest
 
 from kubectl_upgrade.cli.flags.apply import ApplyFlags
 from kubectl_upgrade.cli.repair.apply import perform
-from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.simulation.faults import ClientKilled
@@ -26,7 +25,7 @@ FLAGS = ApplyFlags(
     only=frozenset(),
     ignored=frozenset(),
     backup_to=None,
-    progress=ProgressForm.PLAIN,
+    progress="plain",
     verbose=False,
 )
 

@@ -23,7 +23,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection, who, with_conn
 from kubectl_upgrade.cli.flags.apply import ApplyFlags, ignored_workloads
 from kubectl_upgrade.cli.flags.digest import pinned_digest, require_digest
 from kubectl_upgrade.cli.plan_files.plan_file import STDIN, PlanOrDirectory, is_wave, load_any_plan, name_of
-from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify
+from kubectl_upgrade.cli.terminal.output import ProgressFlag, notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.cli.terminal.summary import print_summary
 from kubectl_upgrade.cli.waves.flags import MaxFailures, Parallel, require_no_single_cluster, require_no_wave
@@ -111,7 +111,7 @@ def apply(
     ] = None,
     parallel: Parallel = None,
     max_failures: MaxFailures = None,
-    progress: ProgressFlag = ProgressForm.AUTO,
+    progress: ProgressFlag = "auto",
     verbose: Annotated[
         bool, typer.Option("--verbose", help="Show every step, the output of its script, and the times of each node.")
     ] = False,
@@ -163,7 +163,7 @@ def _apply_file(file: Path, connection: Connection, flags: ApplyFlags, outcome: 
         flags.check(plan)
     if flags.pinned and flags.pinned != digest(plan):
         # `require_digest` raises the error. A reader of JSON progress expects its first and last event even then.
-        with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress is ProgressForm.JSON else nullcontext():
+        with JsonProgress(RealClock()).begin_and_end(plan) if flags.progress == "json" else nullcontext():
             fix = "apply the file that was reviewed; its digest is the one that `show` prints, not the file's checksum"
             require_digest(flags.pinned, digest(plan), name_of(file), fix)
     if flags.confirm and not sys.stdin.isatty():

@@ -3,9 +3,8 @@
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
-from enum import Enum
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -30,19 +29,14 @@ _COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
 _COPY_COLUMNS = ("KEPT BY A REPAIR", "NODE", "AGE", "SIZE", "PATH")
 
 
-class Action(Enum):
-    """Actions of `backups`."""
-
-    LIST = "list"
-    SAVE = "save"
-    PRUNE = "prune"
+Action = Literal["list", "save", "prune"]
 
 
 @with_connection_flags
 def backups(
     action: Annotated[
         Action, typer.Argument(metavar="ACTION", help="list; save to take a backup now; or prune to delete backups.")
-    ] = Action.LIST,
+    ] = "list",
     names: Annotated[
         list[str] | None,
         typer.Argument(
@@ -55,7 +49,7 @@ def backups(
     ] = None,
     *,
     connection: Connection,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
     keep: Annotated[
         int | None,
         typer.Option(
@@ -94,20 +88,20 @@ def backups(
     from kubectl_upgrade.engine.run_state.run import Stop
     from kubectl_upgrade.operations.stored_backups import find_backups
 
-    if action is not Action.PRUNE and (names or older is not None):
+    if action != "prune" and (names or older is not None):
         raise UsageError(
-            f"`backups {action.value}` does not take names or --older-than",
+            f"`backups {action}` does not take names or --older-than",
             fix="to delete backups, run: kubectl upgrade-cp backups prune",
         )
-    if action is Action.SAVE:
+    if action == "save":
         _save(connection, keep, backup_to, output)
         return
     if keep is not None or backup_to is not None:
         raise UsageError(
-            f"`backups {action.value}` does not take --keep or --backup-to",
+            f"`backups {action}` does not take --keep or --backup-to",
             fix="to take a backup, run: kubectl upgrade-cp backups save",
         )
-    if action is Action.LIST:
+    if action == "list":
         world = connection.world()
         _print(wait_for(world, find_backups(world)), output, world.clock.now())
         return
@@ -185,7 +179,7 @@ def _show_chosen(
 
 
 def _print(inventory: FoundBackups, output: Output, now: datetime) -> None:
-    if output is not Output.TEXT:
+    if output != "text":
         write_data(_data(inventory), output)
         return
     rows = [_row(backup, now) for backup in inventory.backups]

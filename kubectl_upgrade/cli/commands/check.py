@@ -2,18 +2,15 @@
 
 import sys
 from dataclasses import replace
-from enum import Enum
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.flags.choices import PlanFlags, PolicyFile
-from kubectl_upgrade.cli.flags.maintenance import OsUpdates
 from kubectl_upgrade.cli.flags.planning import (
     Force,
     MayLose,
-    ProbeWorkers,
     ProbeWorkersFlag,
     To,
     ToVersion,
@@ -32,12 +29,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.operations.plan import CheckedUpgrade
 
 
-class Output(Enum):
-    """Output formats of `check`."""
-
-    TABLE = "table"
-    JSON = "json"
-    YAML = "yaml"
+Output = Literal["table", "json", "yaml"]
 
 
 @with_connection_flags
@@ -48,7 +40,7 @@ def check(
     version: ToVersion = "",
     to: To = "",
     policy: PolicyFile = None,
-    output: Annotated[Output, typer.Option("--output", "-o", help="Output format.")] = Output.TABLE,
+    output: Annotated[Output, typer.Option("--output", "-o", help="Output format.")] = "table",
     contexts: Annotated[
         list[str] | None,
         typer.Option("--contexts", metavar="NAME,...", help="Check these contexts, and print one row for each."),
@@ -60,7 +52,7 @@ def check(
     waive: Waive = None,
     waive_until: WaiveUntil = "",
     force: Force = False,
-    probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO,
+    probe_workers: ProbeWorkersFlag = "auto",
 ) -> None:
     """Run the checks of an upgrade and print their results. Writes no plan and changes nothing.
 
@@ -82,7 +74,7 @@ def check(
         probe_workers=probe_workers,
     )
     if not policy:
-        flags = replace(flags, os_updates=OsUpdates.NONE)  # whatever the settings say, check only the upgrade
+        flags = replace(flags, os_updates="none")  # whatever the settings say, check only the upgrade
     with choices_from(flags, policy, invocation) as chosen:
         if contexts or all_contexts:
             _check_fleet(connection, chosen, contexts or [], output)
@@ -92,7 +84,7 @@ def check(
         from kubectl_upgrade.cli.planning.usable_plan import try_planning
 
         print_choices(checked)
-        if output is Output.TABLE:
+        if output == "table":
             print_check_results(checked.check_results, sys.stdout)
         else:
             sys.stdout.write(format_results(checked, output))
@@ -124,8 +116,8 @@ def _check_fleet(connection: Connection, chosen: Choices, contexts: list[str], o
             fix="add --to VERSION, or check one cluster at a time with --context",
         )
     has_policy = chosen.origins is not None
-    fleet = FleetCheck(connection, chosen.requested, chosen.options, chosen.probe_workers.value, has_policy)
-    fleet.run(contexts, output.value)
+    fleet = FleetCheck(connection, chosen.requested, chosen.options, chosen.probe_workers, has_policy)
+    fleet.run(contexts, output)
 
 
 def format_results(checked: CheckedUpgrade, output: Output) -> str:
@@ -137,4 +129,4 @@ def format_results(checked: CheckedUpgrade, output: Output) -> str:
         "to": str(checked.target),
         "checks": [result_data(check_result) for check_result in checked.check_results],
     }
-    return as_text(report, output.value)
+    return as_text(report, output)

@@ -2,10 +2,9 @@
 
 import os
 import shutil
-from enum import Enum
 from pathlib import Path
 from shlex import quote
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -21,14 +20,8 @@ exec kubectl-upgrade_cp __complete "$@"
 """
 
 
-class Action(Enum):
-    """`install`, or the name of a shell. Other tools print a script for a shell; we explain that none is needed."""
-
-    INSTALL = "install"
-    BASH = "bash"
-    ZSH = "zsh"
-    FISH = "fish"
-    POWERSHELL = "powershell"
+# For the name of a shell, other tools print a script; we explain that none is needed.
+Action = Literal["install", "bash", "zsh", "fish", "powershell"]
 
 
 def completion(
@@ -43,10 +36,10 @@ def completion(
 
     It works wherever kubectl's own completion works: see `kubectl completion --help`.
     """
-    if action is not Action.INSTALL:
+    if action != "install":
         raise UsageError(
             "this plugin has no completion script of its own, because it uses kubectl's completion",
-            fix=f"run `kubectl upgrade-cp completion install`, and load `kubectl completion {action.value}`",
+            fix=f"run `kubectl upgrade-cp completion install`, and load `kubectl completion {action}`",
         )
     installed = shutil.which(_NAME)
     if installed and directory is None:

@@ -1,38 +1,33 @@
 """`config`: print the user's settings, and where each one comes from."""
 
 import sys
-from enum import Enum
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
 from kubectl_upgrade.cli.settings import SETTINGS, Settings, config_path
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
+from kubectl_upgrade.cli.terminal.output import OutputFlag, write_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_message
 
 _COLUMNS = 80
 
 
-class Action(Enum):
-    """`show` prints the settings, `path` the path of their file."""
-
-    SHOW = "show"
-    PATH = "path"
+Action = Literal["show", "path"]
 
 
 def config(
     action: Annotated[
         Action, typer.Argument(metavar="ACTION", help="Show the settings, or the path of their file.")
-    ] = Action.SHOW,
+    ] = "show",
     *,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
 ) -> None:
     """Print your settings and where each one comes from. Does not contact the cluster.
 
     A flag overrides an environment variable, which overrides the file. The file is YAML: `ssh: {user: ops}`.
     """
     path = config_path()
-    if action is Action.PATH:
+    if action == "path":
         sys.stdout.write(f"{path}\n")
         return
     settings = Settings(path)
@@ -40,7 +35,7 @@ def config(
     for key, setting in SETTINGS.items():
         chosen = settings.chosen(key)
         rows.append((key, chosen.text or "-", chosen.source, setting.what))
-    if output is not Output.TEXT:
+    if output != "text":
         write_data([dict(zip(("setting", "value", "from", "what"), row, strict=True)) for row in rows], output)
         return
     for key, value, source, meaning in rows:

@@ -8,7 +8,7 @@ import typer
 
 from kubectl_upgrade.cli.connecting.connection import Connection, with_connection_flags
 from kubectl_upgrade.cli.plan_files.plan_file import PlanFile, load_plan
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, notify, write_data, write_text
+from kubectl_upgrade.cli.terminal.output import OutputFlag, notify, write_data, write_text
 from kubectl_upgrade.cli.terminal.signals import wait_for
 from kubectl_upgrade.engine.run_state.api_reachable import require_api_soon
 from kubectl_upgrade.model.errors import AccessError, UsageError
@@ -31,7 +31,7 @@ def diff(
     ] = None,
     *,
     connection: Connection,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
 ) -> None:
     """Print the differences between two plans, or the changes in the cluster since a plan was created.
 
@@ -49,7 +49,7 @@ def diff(
         if newer.cluster.uid != plan.cluster.uid:
             raise UsageError(f"{file} and {other} are for different clusters", fix="compare plans of one cluster")
         lines, same = list(changes(plan, newer)), "the plans have no differences"
-    if output is not Output.TEXT:
+    if output != "text":
         write_data(lines, output)
         raise typer.Exit(DIFFERENT if lines else 0)
     if not lines:

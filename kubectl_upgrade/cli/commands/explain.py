@@ -10,7 +10,7 @@ import typer
 from kubectl_upgrade.checks.base import Level
 from kubectl_upgrade.cli import manual
 from kubectl_upgrade.cli.completion import explain_topics
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data
+from kubectl_upgrade.cli.terminal.output import OutputFlag, write_data
 from kubectl_upgrade.cli.terminal.wrapping import columns_of, wrap_after, wrap_message, wrap_text
 from kubectl_upgrade.model.errors import UsageError
 
@@ -33,7 +33,7 @@ def explain(
         ),
     ] = "",
     *,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
 ) -> None:
     """Explain a check, a step or a stage: what it reads or runs, what it prevents, and how to waive or undo it.
 
@@ -45,7 +45,7 @@ def explain(
     from kubectl_upgrade.steps import STEPS
 
     known = (*CHECKS, *STEPS, *STAGES)
-    if output is not Output.TEXT and name in {"", *known}:
+    if output != "text" and name in {"", *known}:
         write_data([entry for entry in _entries() if name in {"", entry["name"]}], output)
         return
     if not name:
@@ -56,11 +56,11 @@ def explain(
         lines = _step(name, STEPS[name])
     elif name in STAGES:
         lines = _stage(name, STAGES[name])
-    elif name in REPAIR_STEPS and output is Output.TEXT:
+    elif name in REPAIR_STEPS and output == "text":
         lines = _repair_step(name, REPAIR_STEPS[name].title)
     else:
         meanings = _terms_named(name, known)
-        if output is not Output.TEXT:
+        if output != "text":
             write_data([term._asdict() for term in meanings], output)
             return
         lines = _terms(meanings)

@@ -38,8 +38,8 @@ def prepare(
     *,
     connection: Connection,
     parallel: Parallel = None,
-    output: OutputFlag = Output.TEXT,
-    progress: ProgressFlag = ProgressForm.AUTO,
+    output: OutputFlag = "text",
+    progress: ProgressFlag = "auto",
     verbose: Annotated[bool, typer.Option("--verbose", help="Show every step, and the output of its script.")] = False,
 ) -> None:
     """Download packages and images to the nodes and test the new version there, days before the upgrade.
@@ -54,13 +54,13 @@ def prepare(
     It also evaluates the plan's drains on a copy of the cluster, with the new kube-scheduler, and reports what they
     will do to each workload. It exits with code 4 if a drain would deadlock, or cause a permanent outage.
     """
-    if output is not Output.TEXT and progress is ProgressForm.JSON:
+    if output != "text" and progress == "json":
         raise UsageError("--output and --progress json would both write to stdout", fix="leave one of them out")
     prepare_one = partial(_prepare_plan, output=output, progress=progress, verbose=verbose)
     if is_wave(file):
         from kubectl_upgrade.cli.waves.run import WaveOptions, prepare_wave
 
-        require_no_single_cluster(connection, output=output is not Output.TEXT)
+        require_no_single_cluster(connection, output=output != "text")
         prepare_wave(file, connection, WaveOptions(parallel=parallel or 1, progress=progress), prepare_one)
     else:
         require_no_wave(parallel=parallel)
@@ -80,7 +80,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
 
     stop = Stop(command="prepare")
     # JSON has the digest of the whole plan
-    shown = plan if progress is ProgressForm.JSON else with_prepared_stages(plan)
+    shown = plan if progress == "json" else with_prepared_stages(plan)
     with show_progress(world.clock, shown, progress, verbose=verbose, brief=True, context=world.context) as watch:
         preparation = Preparation(world=world, plan=plan, watch=watch, stop=stop)
         with advising_on_new_plan(plan):
@@ -97,7 +97,7 @@ def _prepare_plan(world: World, plan: Plan, *, output: Output, progress: Progres
         notify(line)
     if incidents := preparation.guard.incidents:
         notify("\n  ".join(["warning: the live API was slow or unavailable while prepare was running:", *incidents]))
-    if output is not Output.TEXT:
+    if output != "text":
         write_data({**_as_json(preparation), "differences": asdict(differences)}, output)
     if stop.reason:
         raise StoppedError(

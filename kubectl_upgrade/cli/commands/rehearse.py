@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.plan_files.plan_file import STDIN, load_plan
-from kubectl_upgrade.cli.terminal.output import ProgressFlag, ProgressForm, notify, print_error
+from kubectl_upgrade.cli.terminal.output import ProgressFlag, notify, print_error
 from kubectl_upgrade.model.errors import PlanError, StepError, UpgradeError, UsageError, WindowClosedError
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def rehearse(
             "Can be repeated.",
         ),
     ] = None,
-    progress: ProgressFlag = ProgressForm.AUTO,
+    progress: ProgressFlag = "auto",
     report: Annotated[
         Path | None, typer.Option("--report", metavar="FILE", help="Write the rehearsal's report to FILE, as HTML.")
     ] = None,
@@ -92,7 +92,7 @@ def rehearse(
     show = partial(show_progress, form=progress, verbose=verbose or v, ticks=False)
     if report is not None:
         _require_report_file(report)
-    if file is None and progress is ProgressForm.JSON:
+    if file is None and progress == "json":
         raise UsageError(
             "--progress json needs a PLAN: without one, the sample's plan goes to stdout", fix="add a PLAN"
         )
@@ -101,7 +101,7 @@ def rehearse(
     model.folder.is_discarded = True
     check_faults(model, planned, hooks=plan is not None and bool(plan.hooks))
     # stdout has other data: the sample's plan, or JSON events
-    in_use = plan is None or progress is ProgressForm.JSON or sys.stdout.isatty()
+    in_use = plan is None or progress == "json" or sys.stdout.isatty()
     with nullcontext() if in_use else redirect_stderr(sys.stdout):
         if plan is None:
             notify("REHEARSAL on a simulated sample cluster of 6 nodes: no real cluster is changed")
@@ -175,10 +175,10 @@ def _require_report_file(file: Path) -> None:
 
 
 def _write_report(model: ModelCluster, file: Path) -> None:
-    from kubectl_upgrade.cli.views.run_report import Form, format_report
+    from kubectl_upgrade.cli.views.run_report import format_report
 
     (runs,) = model.folder.runs.values()
-    text = format_report(runs[-1].run, [json.loads(entry) for entry in runs[-1].entries], Form.HTML, rehearsal=True)
+    text = format_report(runs[-1].run, [json.loads(entry) for entry in runs[-1].entries], "html", rehearsal=True)
     try:
         file.write_text(text, encoding="utf-8")
     except OSError as error:

@@ -21,7 +21,7 @@ def report(
     *,
     output: Annotated[
         Form, typer.Option("--output", "-o", help="Output format. html is a single self-contained page.")
-    ] = Form.MARKDOWN,
+    ] = "markdown",
 ) -> None:
     """Print the report of a run: what it has changed, its outages and data loss, its failures and its timeline.
 

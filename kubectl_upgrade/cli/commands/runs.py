@@ -2,8 +2,7 @@
 
 import sys
 from datetime import UTC, datetime, timedelta
-from enum import Enum
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -18,14 +17,7 @@ if TYPE_CHECKING:
 _DAYS = 90
 
 
-class Action(Enum):
-    """Actions of `runs`."""
-
-    LIST = "list"
-    SHOW = "show"
-    PLAN = "plan"
-    OUTPUT = "output"
-    PRUNE = "prune"
+Action = Literal["list", "show", "plan", "output", "prune"]
 
 
 def runs(
@@ -34,7 +26,7 @@ def runs(
         typer.Argument(
             metavar="ACTION", help="List all runs, show one, print its plan or a failed step's output, or prune."
         ),
-    ] = Action.LIST,
+    ] = "list",
     wanted: Annotated[
         str,
         typer.Argument(
@@ -44,7 +36,7 @@ def runs(
         ),
     ] = "",
     *,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
     older: Annotated[
         int,
         typer.Option("--older-than", min=0, metavar="DAYS", help="For prune: delete runs that ended before this time."),
@@ -69,15 +61,15 @@ def runs(
     from kubectl_upgrade.world.state.stored_runs import chosen_run, stored_runs
 
     all_runs = stored_runs(default_root())
-    if action is Action.SHOW:
+    if action == "show":
         _show(chosen_run(all_runs, wanted), output)
-    elif action is Action.PLAN:
+    elif action == "plan":
         _print_plan(chosen_run(all_runs, wanted), output)
-    elif action is Action.OUTPUT:
+    elif action == "output":
         _print_output(chosen_run(all_runs, wanted), output)
-    elif action is Action.PRUNE:
+    elif action == "prune":
         _prune(_prunable(all_runs, (datetime.now(UTC) - timedelta(days=older)).isoformat(), keep), yes=yes)
-    elif output is not Output.TEXT:
+    elif output != "text":
         names = ("run", "lastAt", "cluster", "to", "state")
         write_data([dict(zip(names, (run.run, run.last, *_row(run)[2:]), strict=True)) for run in all_runs], output)
     elif all_runs:
@@ -88,20 +80,20 @@ def runs(
 
 def _show(run: StoredRun, output: Output) -> None:
     """Print the run's directory, the output of failed steps that is kept there, and its report."""
-    from kubectl_upgrade.cli.views.run_report import Form, format_report
+    from kubectl_upgrade.cli.views.run_report import format_report
 
-    if output is not Output.TEXT:
-        typer.echo(format_report(run.run, run.entries, Form(output.value)), nl=False)
+    if output != "text":
+        typer.echo(format_report(run.run, run.entries, output), nl=False)
         return
     typer.echo("\n".join([str(run.folder), *(f"  {path.name}" for path in run.kept), ""]))
-    typer.echo(format_report(run.run, run.entries, Form.MARKDOWN), nl=False)
+    typer.echo(format_report(run.run, run.entries, "markdown"), nl=False)
 
 
 def _print_plan(run: StoredRun, form: Output) -> None:
     """A file or a pipe gets exactly the recorded text."""
     from kubectl_upgrade.text.formatting import escape_for_terminal
 
-    if form is Output.JSON:
+    if form == "json":
         raise UsageError("`runs plan` prints the plan as it was recorded, in YAML", fix="remove -o json")
     if not run.plan_text:
         raise UsageError(
@@ -122,7 +114,7 @@ def _print_output(run: StoredRun, form: Output) -> None:
     from kubectl_upgrade.text.formatting import escape_for_terminal
 
     steps = failed_steps(run)
-    if form is not Output.TEXT:
+    if form != "text":
         write_data(
             [{"step": step.step, "at": step.at, "error": step.error, "output": step.output} for step in steps], form
         )

@@ -3,9 +3,8 @@
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from enum import Enum
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -25,13 +24,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.repair.plans.plan import RepairPlan
 
 
-class Output(Enum):
-    """Output formats of `show`."""
-
-    TEXT = "text"
-    MARKDOWN = "markdown"
-    JSON = "json"
-    YAML = "yaml"
+Output = Literal["text", "markdown", "json", "yaml"]
 
 
 def show(
@@ -47,7 +40,7 @@ def show(
     ] = "",
     output: Annotated[
         Output, typer.Option("--output", "-o", help="Output format. Use markdown for pull requests.")
-    ] = Output.TEXT,
+    ] = "text",
     text: Annotated[
         bool,
         typer.Option("--text", help="Also print the scripts that run on the nodes, their arguments, and your hooks."),
@@ -88,16 +81,16 @@ def show(
     For a directory, the first screen has each warning once, with its clusters. Plans that differ only in names and size
     are then reviewed as one group, and one digest covers all plans.
     """
-    if max_bytes is not None and (output is not Output.MARKDOWN or text):
+    if max_bytes is not None and (output != "markdown" or text):
         raise UsageError("--max-bytes shortens only Markdown without scripts", fix="use -o markdown, without --text")
     if kubeadm and not downloads:
         raise UsageError("--kubeadm is only used for the list of downloads", fix="add --downloads")
     if downloads:
         from kubectl_upgrade.cli.views.downloads import show_downloads
 
-        if node or text or output is Output.MARKDOWN:
+        if node or text or output == "markdown":
             raise UsageError("--downloads cannot be used with --node, --text or -o markdown", fix="remove that flag")
-        show_downloads(file, output.value, kubeadm or ())
+        show_downloads(file, output, kubeadm or ())
     elif is_wave(file):
         if node:
             raise UsageError("--node cannot be used with a directory", fix="name the plan file of that node's cluster")
@@ -128,12 +121,12 @@ def _show_plan(
         screen, details = review(plan, data), list(stages(plan, node))
     if node and node not in names:
         raise UsageError(f"--node: the plan has no node {node}", fix="`show --verbose` without --node lists all nodes")
-    if output is Output.MARKDOWN:
+    if output == "markdown":
         changes = () if isinstance(plan, RepairPlan) else node_changes(plan, node)
         path = SOME_PLAN if file == STDIN else str(file)
         typer.echo(review_markdown(screen, details, path, max_bytes, changes), nl=False)
-    elif output is not Output.TEXT:
-        typer.echo(as_text(review_data(plan, screen, details, node), output.value), nl=False)
+    elif output != "text":
+        typer.echo(as_text(review_data(plan, screen, details, node), output), nl=False)
     else:
         own_hooks = () if isinstance(plan, RepairPlan) else _hooks(plan, hooks, text=text)
         listed = _changes(plan, node) if node and not isinstance(plan, RepairPlan) else ()
@@ -149,10 +142,10 @@ def _show_wave(
     from kubectl_upgrade.cli.waves import show as waves
 
     wave, reviews = waves.review_wave(directory)
-    if output is Output.MARKDOWN:
+    if output == "markdown":
         typer.echo(waves.wave_markdown(wave, reviews, max_bytes), nl=False)
-    elif output is not Output.TEXT:
-        typer.echo(as_text(waves.wave_review_data(wave, reviews), output.value), nl=False)
+    elif output != "text":
+        typer.echo(as_text(waves.wave_review_data(wave, reviews), output), nl=False)
     else:
         typer.echo("\n".join(waves.overview_text(wave, reviews)))
         for reviewed in reviews:

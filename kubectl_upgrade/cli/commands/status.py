@@ -50,7 +50,7 @@ def status(
     connection: Connection,
     output: Annotated[
         Output, typer.Option("--output", "-o", help="Output format. json prints one object per line.")
-    ] = Output.TEXT,
+    ] = "text",
     watch: Annotated[bool, typer.Option("--watch", "-w", help="Print each change until the run ends.")] = False,
 ) -> None:
     """Show whether a run is running, paused, waiting or failed, why, and what to do next. Changes nothing.
@@ -85,8 +85,8 @@ async def _show(
             report = await status_from_fences(world, [node.machine for node in repair.nodes.values()], file)
         text = _printed(report, output)
         if text != shown:
-            separator = "\n" if shown and output is Output.TEXT else ""
-            columns = columns_of(sys.stdout) if output is Output.TEXT else 0
+            separator = "\n" if shown and output == "text" else ""
+            columns = columns_of(sys.stdout) if output == "text" else 0
             sys.stdout.write(f"{separator}{wrap_message(text, columns) if columns else text}\n")
             sys.stdout.flush()
         shown = text
@@ -96,9 +96,9 @@ async def _show(
 
 
 def _printed(report: Status, output: Output) -> str:
-    if output is Output.YAML:
+    if output == "yaml":
         return "---\n" + as_text(asdict(report), "yaml").rstrip()
-    return json_line(asdict(report)) if output is Output.JSON else "\n".join(lines(report))
+    return json_line(asdict(report)) if output == "json" else "\n".join(lines(report))
 
 
 def lines(report: Status) -> Iterator[str]:

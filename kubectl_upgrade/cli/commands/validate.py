@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kubectl_upgrade.cli.plan_files.plan_file import is_wave, name_of, plan_bytes
-from kubectl_upgrade.cli.terminal.output import Output, OutputFlag, write_data, write_text
+from kubectl_upgrade.cli.terminal.output import OutputFlag, write_data, write_text
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.model.names import POLICY_KIND
 from kubectl_upgrade.text.formatting import several, some_of
@@ -40,7 +40,7 @@ def validate(
             help="With --strict: accept this warning, such as waiver/cgroup-v1; repeatable.",
         ),
     ] = None,
-    output: OutputFlag = Output.TEXT,
+    output: OutputFlag = "text",
 ) -> None:
     """Check that plan files are valid and safe, and print their digests and warnings. Does not contact the cluster.
 
@@ -60,9 +60,9 @@ def validate(
             results.append({"file": name_of(file), "valid": False, "message": error.message})
             continue
         results.append(result)
-        if output is Output.TEXT:
+        if output == "text":
             write_text("\n".join(lines))
-    if output is not Output.TEXT:
+    if output != "text":
         write_data(results, output)
     if strict:
         errors += _strict_errors(results)

@@ -14,7 +14,7 @@ import typer
 
 from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.kubectl_flags import KubectlFlags
-from kubectl_upgrade.cli.connecting.ssh_flags import ScriptSource, SshFlags, for_context
+from kubectl_upgrade.cli.connecting.ssh_flags import SshFlags, for_context
 from kubectl_upgrade.cli.flag_groups import with_flag_group
 from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import notify
@@ -92,8 +92,7 @@ class Connection(SshFlags, KubectlFlags):
         remember(self)  # with many clusters, each one has its own context
         settings = Settings(config_path())
         ssh = self.configured_ssh(settings)
-        source = self.ssh_bundle.value if self.ssh_bundle else None
-        installed = settings.chosen("ssh.bundle", source).value == ScriptSource.INSTALLED.value
+        installed = settings.chosen("ssh.bundle", self.ssh_bundle).value == "installed"
         binaries_url = settings.chosen("binariesUrl", self.binaries_url).value
         containerd_url = settings.chosen("containerdUrl", self.containerd_url).value
         typed = str(self.downloads_dir.expanduser().absolute()) if self.downloads_dir else None

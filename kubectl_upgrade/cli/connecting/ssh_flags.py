@@ -1,9 +1,8 @@
 """Flags for the ssh connections to the nodes."""
 
 from dataclasses import dataclass, replace
-from enum import Enum
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -20,18 +19,10 @@ if TYPE_CHECKING:
 _CONTEXT = "{context}"
 
 
-class Become(Enum):
-    """Commands that give the ssh user root permissions."""
-
-    SUDO = "sudo"
-    DOAS = "doas"
+Become = Literal["sudo", "doas"]
 
 
-class ScriptSource(Enum):
-    """Whether the scripts are uploaded to nodes on demand, or installed in advance."""
-
-    UPLOADED = "uploaded"
-    INSTALLED = "installed"
+ScriptSource = Literal["uploaded", "installed"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,7 +123,7 @@ class SshFlags:
         return SshOptions(
             user=settings.chosen("ssh.user", self.ssh_user).value,
             config=config,
-            become=settings.chosen("ssh.become", self.ssh_become.value if self.ssh_become else None).value,
+            become=settings.chosen("ssh.become", self.ssh_become).value,
             jump=settings.chosen("ssh.jump", self.ssh_jump).value,
             destination=settings.chosen("ssh.to", self.ssh_to).value,
             connections=settings.chosen("ssh.connections", self.ssh_connections).value,

@@ -44,7 +44,7 @@ class ApplyFlags:
             only=tuple(sorted(self.only)),
             ignore_workload=tuple(sorted(self.ignored)),
             backup_to=str(self.backup_to or ""),
-            progress="" if self.progress is ProgressForm.AUTO else self.progress.value,
+            progress="" if self.progress == "auto" else self.progress,
             verbose=self.verbose,
             yes=not self.confirm,
         )

@@ -19,7 +19,6 @@ from kubectl_upgrade.cli.flags.maintenance import (
 from kubectl_upgrade.cli.flags.planning import (
     Force,
     MayLose,
-    ProbeWorkers,
     ProbeWorkersFlag,
     To,
     ToVersion,
@@ -155,7 +154,7 @@ class PlanFlags(WorkerFlags):
     ] = False
     surge: Surge = False
     no_hooks: NoHooks = False
-    probe_workers: ProbeWorkersFlag = ProbeWorkers.AUTO
+    probe_workers: ProbeWorkersFlag = "auto"
 
     def requested(self) -> RequestedVersion:
         return requested_version(self.to, self.version)

@@ -2,8 +2,7 @@
 
 import re
 from dataclasses import replace
-from enum import Enum
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -14,21 +13,11 @@ from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.plan.types import CONTAINERD_MINOR
 from kubectl_upgrade.planner.options import Maintenance, Options
 
-
-class OsUpdates(Enum):
-    """Values of `--os-updates`. `none` overrides the setting."""
-
-    SECURITY = "security"
-    ALL = "all"
-    NONE = "none"
+# `none` overrides the setting
+OsUpdates = Literal["security", "all", "none"]
 
 
-class Reboot(Enum):
-    """Values of `--reboot`."""
-
-    NEEDED = "needed"
-    ALWAYS = "always"
-    NEVER = "never"
+Reboot = Literal["needed", "always", "never"]
 
 
 OsUpdatesFlag = Annotated[
@@ -87,14 +76,14 @@ def maintenance_of(os_updates: OsUpdates | None, reboot: Reboot | None) -> Maint
 
     The `reboot` setting only applies together with updates. Raises UsageError for flags that would have no effect.
     """
-    if os_updates is OsUpdates.NONE and reboot is None:
+    if os_updates == "none" and reboot is None:
         return None
     settings = Settings(config_path())
-    take = settings.chosen("osUpdates", os_updates and os_updates.value).value
-    when = settings.chosen("reboot", reboot and reboot.value).value
-    if take != OsUpdates.NONE.value:
+    take = settings.chosen("osUpdates", os_updates).value
+    when = settings.chosen("reboot", reboot).value
+    if take != "none":
         return Maintenance(updates=take, reboot=when)
-    if reboot is Reboot.NEVER:
+    if reboot == "never":
         raise UsageError("--reboot never has no effect without updates", fix="add --os-updates, or remove the flag")
     return Maintenance(reboot=when) if reboot else None
 
@@ -104,4 +93,4 @@ def only_maintains(os_updates: OsUpdates | None, reboot: Reboot | None, *, versi
 
     A forgotten `--to` then does too little instead of too much.
     """
-    return not version and (os_updates not in {None, OsUpdates.NONE} or reboot is not None)
+    return not version and (os_updates not in {None, "none"} or reboot is not None)

@@ -2,8 +2,7 @@
 
 from datetime import UTC, date, datetime
 from difflib import get_close_matches
-from enum import Enum
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
@@ -49,13 +48,7 @@ def requested_version(to: str, version: str = "") -> RequestedVersion:
         raise UsageError(f"{where}: {error}", fix="such as --to v1.35.4, --to v1.35 or --to latest-patch") from error
 
 
-class ProbeWorkers(Enum):
-    """Values of `--probe-workers`."""
-
-    AUTO = "auto"
-    ALL = "all"
-    SAMPLE = "sample"
-    NONE = "none"
+ProbeWorkers = Literal["auto", "all", "sample", "none"]
 
 
 ProbeWorkersFlag = Annotated[

@@ -2,8 +2,7 @@
 
 import re
 from dataclasses import dataclass
-from enum import Enum
-from typing import TYPE_CHECKING, Annotated, get_args
+from typing import TYPE_CHECKING, Annotated, Literal, get_args
 
 import typer
 
@@ -33,11 +32,7 @@ def whole_seconds(text: str | int) -> int:
     return int(wanted)
 
 
-class OnDrainTimeout(Enum):
-    """What to do when a worker cannot be drained in time."""
-
-    STOP = "stop"
-    SKIP_NODE = "skip-node"
+OnDrainTimeout = Literal["stop", "skip-node"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -132,7 +127,7 @@ class WorkerFlags:
             help="When a drain times out: stop the run, or skip that worker.",
             rich_help_panel=help_topics.DRAINS,
         ),
-    ] = OnDrainTimeout.STOP
+    ] = "stop"
     drain_limit: Annotated[
         int | None,
         typer.Option(
@@ -163,7 +158,7 @@ class WorkerFlags:
             soak_seconds=self.soak,
             pause=self.pause_after_canary,
             max_failures=self.max_failures,
-            on_drain_timeout=self.on_drain_timeout.value,
+            on_drain_timeout=self.on_drain_timeout,
             drain_limit_seconds=self.drain_limit,
             window=window_of(self.window) if self.window else None,
         )

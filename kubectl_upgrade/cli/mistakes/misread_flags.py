@@ -6,7 +6,6 @@ It reads Terraform's `-out=p.yaml` as `-o ut=p.yaml`, `-no-trial` as `-n o-trial
 
 import re
 from collections.abc import Mapping, Sequence
-from enum import Enum
 from typing import Any
 
 import typer
@@ -58,14 +57,11 @@ def _check_single_dash(word: str, short: str, value: str, context: Any) -> None:
     flags = flags_of(context)
     if short not in flags or any(flag.startswith(f"-{name}") for flag in flags):
         raise unknown_flag(name, context)
-    if not value or _is_choice(value, flags[short]):
+    choices = flags[short].type_descriptor.choices or ()
+    if not value or value in choices:
         return
-    takes_any_text = not isinstance(flags[short].default, Enum | int)
+    takes_any_text = not choices and not isinstance(flags[short].default, int)
     if (has_value and takes_any_text) or known_elsewhere(f"-{name}", context):
         raise unknown_flag(name, context)
     if takes_any_text:
         typer.echo(f"warning: {word} is read as `{short} {value}`; long flags begin with two dashes", err=True)
-
-
-def _is_choice(value: str, flag: Any) -> bool:
-    return isinstance(flag.default, Enum) and value in {choice.value for choice in type(flag.default)}

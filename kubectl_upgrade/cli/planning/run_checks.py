@@ -30,7 +30,7 @@ async def checked_upgrade(world: World, chosen: Choices) -> CheckedUpgrade:
     from kubectl_upgrade.facts.nodes import known_nodes
     from kubectl_upgrade.operations.plan import check_upgrade
 
-    checked = await check_upgrade(world, chosen.requested, chosen.options, probe_workers=chosen.probe_workers.value)
+    checked = await check_upgrade(world, chosen.requested, chosen.options, probe_workers=chosen.probe_workers)
     await world.state.remember_nodes(checked.facts.ca_hash, known_nodes(checked.facts.nodes))
     for origin in chosen.origins_for({blocker.check for blocker in blockers(checked.check_results)}):
         notify(f"{origin}, which a check blocks (see below)")

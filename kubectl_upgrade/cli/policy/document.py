@@ -5,8 +5,11 @@ None means that the file does not set it.
 """
 
 from dataclasses import dataclass
-from typing import Annotated, Literal
+from typing import Annotated
 
+from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot
+from kubectl_upgrade.cli.flags.planning import ProbeWorkers
+from kubectl_upgrade.cli.flags.workers import OnDrainTimeout
 from kubectl_upgrade.model.names import POLICY_API_VERSION, POLICY_KIND
 from kubectl_upgrade.model.plan.types import (
     CONTAINERD_MINOR,
@@ -68,7 +71,7 @@ class Limits:
     """false: upgrade kubelets under running pods, which Kubernetes does not support; needs the waiver `drain`"""
     drain_timeout: Duration | None = None
     """time limit for the whole drain of one node"""
-    on_drain_timeout: Literal["stop", "skip-node"] | None = None
+    on_drain_timeout: OnDrainTimeout | None = None
     """when a drain times out: stop the run, or skip that worker"""
     drain_limit: Duration | None = None
     """time limit for all drains of a pool in one `apply`"""
@@ -123,9 +126,9 @@ class Policy(Limits):
     """test the new version on a copy of the data first"""
     two_step: bool | None = None
     """let the new control planes emulate the current minor, then pause"""
-    os_updates: Literal["security", "all", "none"] | None = None
+    os_updates: OsUpdates | None = None
     """operating system updates to install; without a target version, Kubernetes is not upgraded"""
-    reboot: Literal["needed", "always", "never"] | None = None
+    reboot: Reboot | None = None
     """when to reboot drained nodes; without a target version, Kubernetes is not upgraded"""
     containerd: Containerd | None = None
     """the containerd version to install; without a target version, Kubernetes is not upgraded"""
@@ -135,7 +138,7 @@ class Policy(Limits):
     """renew the certificates that kubeadm manages, without an upgrade"""
     availability_probe: bool | None = None
     """measure the availability of the API during the upgrade"""
-    probe_workers: Literal["auto", "all", "sample", "none"] | None = None
+    probe_workers: ProbeWorkers | None = None
     """the workers to check over ssh"""
     may_lose: tuple[WorkloadName, ...] | None = None
     """workloads and namespaces whose local data, and pods without a controller, may be lost; --may-lose adds to them"""

@@ -6,9 +6,7 @@ from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from kubectl_upgrade.cli.flags.choices import PlanFlags
-from kubectl_upgrade.cli.flags.maintenance import OsUpdates, Reboot
-from kubectl_upgrade.cli.flags.planning import ProbeWorkers, waivers_of
-from kubectl_upgrade.cli.flags.workers import OnDrainTimeout
+from kubectl_upgrade.cli.flags.planning import waivers_of
 from kubectl_upgrade.cli.policy.document import Limits, PolicyPool
 from kubectl_upgrade.cli.policy.read import PolicySource
 from kubectl_upgrade.cli.policy.rules import DURATIONS, seconds_of
@@ -21,7 +19,6 @@ from kubectl_upgrade.planner.options import LabelPool, PoolLimits
 from kubectl_upgrade.text.formatting import some_of
 
 _FLAGS = frozenset(field.name for field in fields(PlanFlags))
-_ENUMS = {"on_drain_timeout": OnDrainTimeout, "os_updates": OsUpdates, "reboot": Reboot, "probe_workers": ProbeWorkers}
 _AFTER_CANARY = frozenset({"soak", "pause_after_canary"})
 
 
@@ -35,8 +32,6 @@ def flag_values(section: Limits) -> dict[str, Any]:
             values[f"no_{name}"] = not value
         elif name in DURATIONS:
             values[name] = seconds_of(name, value)
-        elif name in _ENUMS:
-            values[name] = _ENUMS[name](value)
         elif name in _FLAGS:
             values[name] = list(value) if isinstance(value, tuple) else value
     return values

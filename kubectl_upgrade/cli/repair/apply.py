@@ -7,7 +7,7 @@ from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.connecting.connection import Connection, who
 from kubectl_upgrade.cli.flags.apply import ApplyFlags
 from kubectl_upgrade.cli.repair.plan import print_findings, print_repair
-from kubectl_upgrade.cli.terminal.output import ProgressForm, notify
+from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.progress import JsonProgress, PlainProgress
 from kubectl_upgrade.cli.terminal.signals import ask, wait_for
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
@@ -39,7 +39,7 @@ def run_repair(
     world: World, plan: RepairPlan, connection: Connection, flags: ApplyFlags, command: ApplyCommand
 ) -> list[str]:
     """Apply the plan with progress output. Prints the summary, and returns its lines."""
-    events = JsonProgress(world.clock, world.context) if flags.progress is ProgressForm.JSON else None
+    events = JsonProgress(world.clock, world.context) if flags.progress == "json" else None
     watch = events or PlainProgress(world.clock, verbose=flags.verbose, ticks=True)
     options = ApplyOptions(
         who=who(),

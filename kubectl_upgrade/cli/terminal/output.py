@@ -4,8 +4,7 @@ import json
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
-from enum import Enum
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -60,12 +59,8 @@ def error_lines(error: UpgradeError) -> Iterator[str]:
         yield f"      apply again: {error.apply_again}"
 
 
-class Output(Enum):
-    """Output formats that most commands have."""
-
-    TEXT = "text"
-    JSON = "json"
-    YAML = "yaml"
+# the output formats that most commands have
+Output = Literal["text", "json", "yaml"]
 
 
 OutputFlag = Annotated[Output, typer.Option("--output", "-o", help="Output format.")]
@@ -93,15 +88,10 @@ def write_text(text: str) -> None:
 
 def write_data(data: object, output: Output) -> None:
     """Print data to stdout as JSON or YAML."""
-    sys.stdout.write(as_text(data, output.value))
+    sys.stdout.write(as_text(data, output))
 
 
-class ProgressForm(Enum):
-    """Values of `--progress`."""
-
-    AUTO = "auto"
-    PLAIN = "plain"
-    JSON = "json"
+ProgressForm = Literal["auto", "plain", "json"]
 
 
 ProgressFlag = Annotated[

@@ -62,11 +62,11 @@ def show_progress(
     """
     minor = {str(hop.id_of(stage)) for hop in plan.hops for stage in hop.stages if not stage.changes_targets}
     plain = PlainProgress(clock, verbose=verbose, ticks=ticks, minor_stages=minor)
-    if form is ProgressForm.JSON:
+    if form == "json":
         events = JsonProgress(clock, context)
         with events.begin_and_end(plan, rehearsal=not ticks):
             yield events
-    elif form is ProgressForm.AUTO and sys.stderr.isatty() and os.environ.get("TERM") != "dumb":
+    elif form == "auto" and sys.stderr.isatty() and os.environ.get("TERM") != "dumb":
         from kubectl_upgrade.cli.terminal.live_progress import LiveProgress
 
         live = LiveProgress(clock, plan, plain, verbose=verbose, ticks=ticks, brief=brief)

@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import fields
-from enum import Enum
 from functools import cache
 from itertools import count
 from os.path import lexists
@@ -87,8 +86,7 @@ def _flags(connection: Any) -> Iterator[tuple[str, str]]:
             yield field.name, flag
             continue
         values = value if isinstance(value, list) else [value]
-        texts = [str(argument.value if isinstance(argument, Enum) else argument) for argument in values]
-        yield field.name, " ".join(f"{flag} {quote(_with_placeholders(field.name, text))}" for text in texts)
+        yield field.name, " ".join(f"{flag} {quote(_with_placeholders(field.name, str(one)))}" for one in values)
 
 
 def _with_placeholders(name: str, value: str) -> str:

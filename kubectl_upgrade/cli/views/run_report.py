@@ -1,8 +1,7 @@
 """The report of a run in the format that the user has asked for."""
 
 from collections.abc import Sequence
-from enum import Enum
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from kubectl_upgrade.model.errors import UsageError
 
@@ -10,13 +9,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.world import Json
 
 
-class Form(Enum):
-    """Formats of a report."""
-
-    MARKDOWN = "markdown"
-    HTML = "html"
-    JSON = "json"
-    YAML = "yaml"
+Form = Literal["markdown", "html", "json", "yaml"]
 
 
 def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: bool = False) -> str:
@@ -35,4 +28,4 @@ def format_report(run: str, entries: Sequence[Json], form: Form, *, rehearsal: b
     run_report.rehearsal = rehearsal
     if rehearsal:
         run_report.skipped = in_rehearsal(run_report.skipped)
-    return {Form.MARKDOWN: markdown_of, Form.HTML: html_of, Form.JSON: json_of, Form.YAML: yaml_of}[form](run_report)
+    return {"markdown": markdown_of, "html": html_of, "json": json_of, "yaml": yaml_of}[form](run_report)

@@ -26,7 +26,7 @@ async def save(backup: OnDemandBackup, output: Output) -> None:
     except LockedError as error:
         raise LockedError(f"no backup was taken: {error.message}", fix=_AFTER_RUN) from error
     results = backup.results
-    if output is not Output.TEXT:
+    if output != "text":
         write_data({"name": name, "nodes": [_data(node, result) for node, result in results.items()]}, output)
     if saved := [node for node, result in results.items() if result.saved]:
         notify(f"saved and verified {name} on {', '.join(saved)}; it contains every Secret of the cluster")

@@ -188,7 +188,7 @@ def _confirm(summary: _Summary, wanted: set[str], options: WaveOptions) -> None:
 
 
 def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, last_event: dict[str, object]) -> None:
-    if options.progress is ProgressForm.JSON:
+    if options.progress == "json":
         _write_event("wave-begins", **wave_data(wave, queue.states))
     queued = len(queue.queued)
     runner.run()
@@ -281,7 +281,7 @@ def _last_event(progress: ProgressForm) -> Iterator[dict[str, object]]:
         notify("interrupted" if "clusters" in fields else "interrupted; nothing was changed")
         raise
     finally:
-        if progress is ProgressForm.JSON:
+        if progress == "json":
             _write_event("wave-ends", **fields)
 
 

@@ -23,14 +23,14 @@ def wave_status(directory: Path, connection: Connection, output: Output, *, watc
     shown, was_running = "", False
     while True:
         states = survey(wave, connection, quiet_seconds())
-        if output is Output.TEXT:
+        if output == "text":
             text = "\n".join(wave_table(wave, states, sys.stdout, nodes=True))
-        elif output is Output.JSON:
+        elif output == "json":
             text = json_line(wave_data(wave, states))
         else:
             text = "---\n" + as_text(wave_data(wave, states), "yaml").rstrip()
         if text != shown:
-            separator = "\n" if shown and output is Output.TEXT else ""
+            separator = "\n" if shown and output == "text" else ""
             print(f"{separator}{text}", file=sys.stdout, flush=True)
         # between two clusters, none is running for a moment
         running = any(cluster.state == "running" for cluster in states.values())

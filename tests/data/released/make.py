@@ -22,7 +22,7 @@ from tempfile import TemporaryDirectory
 import msgspec
 
 from kubectl_upgrade.cli.settings import SETTINGS, Settings
-from kubectl_upgrade.cli.views.run_report import Form, format_report
+from kubectl_upgrade.cli.views.run_report import format_report
 from kubectl_upgrade.downloader.files import Files, writing
 from kubectl_upgrade.engine.apply import execute, preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
@@ -147,7 +147,7 @@ def upgrade_into(folder, *faults, options=None, campaign=None):
     sent = ",\n".join(json.dumps(call) for call in calls if not leaves_nothing(call))
     (folder / "sent.json").write_text(f"[\n{sent}\n]\n")
     (run,) = stored_runs(folder / "state")
-    (folder / "report.json").write_text(format_report(run.run, run.entries, Form.JSON))
+    (folder / "report.json").write_text(format_report(run.run, run.entries, "json"))
 
 
 def marks(out):

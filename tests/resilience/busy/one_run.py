@@ -6,7 +6,7 @@ import random
 from dataclasses import dataclass, replace
 
 from kubectl_upgrade.cli.terminal.summary import result_lines
-from kubectl_upgrade.cli.views.run_report import Form, format_report
+from kubectl_upgrade.cli.views.run_report import format_report
 from kubectl_upgrade.engine.campaigns.outage import require_no_outage
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.run import Limits
@@ -132,7 +132,7 @@ class Run:
     def report(self):
         """The output of `report -o json`."""
         ((*_, stored),) = (self.operator.folder or self.busy.model.folder).runs.values()
-        return json.loads(format_report(stored.run, [*map(json.loads, stored.entries)], Form.JSON))
+        return json.loads(format_report(stored.run, [*map(json.loads, stored.entries)], "json"))
 
     def _on_event(self, event):
         busy, observer = self.busy, self.busy.observer
