@@ -13,7 +13,7 @@ from typer._click.shell_completion import _resolve_context, _resolve_incomplete
 
 from kubectl_upgrade.cli.app import PROG, app
 from kubectl_upgrade.cli.connecting.connection import Connection
-from kubectl_upgrade.cli.help_topics import UNLISTED
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.plan_files.plan_file import load_plan
 from kubectl_upgrade.model.errors import UpgradeError
 
@@ -52,7 +52,7 @@ def complete(words: list[str]) -> list[str]:
 def _candidates(context: Any, before: list[str], word: str) -> list[str]:
     for parameter in context.command.params:
         # also complete the flags that only `options` lists
-        parameter.hidden = getattr(parameter, "rich_help_panel", None) == UNLISTED
+        parameter.hidden = getattr(parameter, "rich_help_panel", None) == Topic.UNLISTED
     wanted, word = _resolve_incomplete(context, before, word)
     if files := _FILES.get(str(getattr(wanted, "metavar", ""))):
         return files

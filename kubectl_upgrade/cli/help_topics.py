@@ -2,38 +2,38 @@
 
 import re
 from collections.abc import Iterable
+from enum import StrEnum
 from inspect import cleandoc
 from textwrap import fill
 from typing import Any
 
-# A flag names its topic in `rich_help_panel`. Flags without one are listed under OTHER.
-VERSION = "Target version"
-WORKERS = "Workers"
-DRAINS = "Drains"
-MAINTENANCE = "Maintenance"
-REPAIR = "Repair"
-WAIVERS = "Waivers"
-OTHER = "Options"
-CONNECTION = "Connection to the API server"
-NODES = "Access to the nodes"
-RARE = "Rarely needed flags of plan"
-# for hidden flags that have no effect or are always refused: no help lists them, and the shell does not complete them
-UNLISTED = "Unlisted"
+import typer
 
-_ARGUMENTS = "Arguments"
-_ORDER = (
-    _ARGUMENTS,
-    VERSION,
-    WORKERS,
-    DRAINS,
-    MAINTENANCE,
-    REPAIR,
-    WAIVERS,
-    OTHER,
-    CONNECTION,
-    NODES,
-    RARE,
-)
+
+class Topic(StrEnum):
+    """The sections of `--help` and of `options`, in their order. Flags without a topic are listed under OTHER."""
+
+    ARGUMENTS = "Arguments"
+    VERSION = "Target version"
+    WORKERS = "Workers"
+    DRAINS = "Drains"
+    MAINTENANCE = "Maintenance"
+    REPAIR = "Repair"
+    WAIVERS = "Waivers"
+    OTHER = "Options"
+    CONNECTION = "Connection to the API server"
+    NODES = "Access to the nodes"
+    RARE = "Rarely needed flags of plan"
+    UNLISTED = "Unlisted"
+    """flags that have no effect or are always refused: no help lists them, and the shell does not complete them"""
+
+    def flag(self, *names: str, **settings: Any) -> Any:
+        """A `typer.Option` in this section. The topic decides whether `--help` hides it, unless `hidden` is given."""
+        settings.setdefault("hidden", self in {*LISTED_BY_OPTIONS, Topic.UNLISTED})
+        return typer.Option(*names, rich_help_panel=self, **settings)
+
+
+LISTED_BY_OPTIONS = (Topic.CONNECTION, Topic.NODES, Topic.RARE)
 _PYTHON_TYPE = re.compile(r" <(str|path|list\[\w+\])>$")
 # typer's notation, as in `[default: 0; 0<=x<=10000]`. The error for a value outside of it names the limits.
 _RANGE = re.compile(r"; [\d.<=]*x[<>=][\d.=]+(?=\]$)|  \[[\d.<=]*x[<>=][\d.=]+\]$")
@@ -50,10 +50,12 @@ def write_text(text: str | None, formatter: Any) -> None:
 
 def write_flags(parameters: Iterable[Any], context: Any, formatter: Any) -> None:
     """Write one section for each topic. Hidden parameters are omitted."""
-    sections: dict[str, dict[str, str]] = {topic: {} for topic in _ORDER}
+    sections: dict[str, dict[str, str]] = {topic: {} for topic in Topic}
     for parameter in parameters:
         if record := parameter.get_help_record(context):
-            topic = _ARGUMENTS if parameter.param_type_name == "argument" else parameter.rich_help_panel or OTHER
+            topic = (
+                Topic.ARGUMENTS if parameter.param_type_name == "argument" else parameter.rich_help_panel or Topic.OTHER
+            )
             sections[topic][_PYTHON_TYPE.sub("", record[0])] = _RANGE.sub("", record[1])
     for topic, rows in sections.items():
         if rows:

@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from kubectl_upgrade.cli.app import COMMANDS, app, command, command_first
-from kubectl_upgrade.cli.help_topics import UNLISTED
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.planfile.read import load_unchecked
 from tests.cli.program import PROGRAM, run_program
 from tests.support.label_pools import write_policy
@@ -98,7 +98,7 @@ def test_help_names_every_flag_in_80_columns() -> None:
         assert not re.search(r"<(str|path|list\[)", out)  # Python's names of types
         assert not re.search(r"x[<>]?=\d|x<=|\w-\n", out + options)  # ranges, and words that are broken at a hyphen
         for parameter in command(name).params:
-            if getattr(parameter, "rich_help_panel", None) == UNLISTED:
+            if getattr(parameter, "rich_help_panel", None) == Topic.UNLISTED:
                 continue
             page = options if parameter.hidden else out
             for flag in (flag for flag in parameter.opts if flag.startswith("--")):

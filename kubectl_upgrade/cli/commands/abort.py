@@ -7,9 +7,9 @@ from typing import Annotated
 import typer
 
 from kubectl_upgrade import full_version
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.completion import nodes, runs
 from kubectl_upgrade.cli.connecting.connection import Connection, who, with_connection_flags
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.repair.unfinished import close_if_ended, upgrade_or_repair
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.signals import wait_for
@@ -42,7 +42,7 @@ def abort(
         ),
     ] = None,
     # abort never asks for confirmation
-    yes: Annotated[bool, typer.Option("--yes", "-y", rich_help_panel=help_topics.UNLISTED, hidden=True)] = False,
+    yes: Annotated[bool, Topic.UNLISTED.flag("--yes", "-y")] = False,
 ) -> None:
     """End a stopped run and remove what it left on the cluster: cordons, labels, fences and its lock.
 

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.kubectl_flags import KubectlFlags
 from kubectl_upgrade.cli.connecting.ssh_flags import SshFlags, for_context
 from kubectl_upgrade.cli.flag_groups import with_flag_group
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.cli.terminal.suggested import remember
@@ -44,37 +44,29 @@ class Connection(SshFlags, KubectlFlags):
 
     binaries_url: Annotated[
         str | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--binaries-url",
             metavar="URL",
             help="Mirror for nodes with plain binaries, with {version} and {arch} in it.  [default: dl.k8s.io]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     containerd_url: Annotated[
         str | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--containerd-url",
             metavar="URL",
             help="Mirror of containerd's tarball, with {version} and {arch} in it.  [default: GitHub]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     downloads_dir: Annotated[
         Path | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--downloads-dir",
             metavar="DIR",
             help="Upload packages and images to the nodes from this directory, which `download` has filled.",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
-    hooks: Annotated[
-        Path | None, typer.Option("--hooks", metavar="DIR", help=_HOOKS, rich_help_panel=help_topics.NODES, hidden=True)
-    ] = None
+    hooks: Annotated[Path | None, Topic.NODES.flag("--hooks", metavar="DIR", help=_HOOKS)] = None
 
     def world(self) -> World:
         """The real World, from flags, environment variables and the settings file. Contacts nothing yet."""

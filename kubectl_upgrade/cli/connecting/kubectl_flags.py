@@ -1,12 +1,14 @@
 """kubectl's flags for the connection to the API server."""
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Any
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from kubectl_upgrade.cli import help_topics
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.model.errors import UpgradeError
 
 if TYPE_CHECKING:
@@ -15,48 +17,21 @@ if TYPE_CHECKING:
 # contexts whose names are safe as part of a path, and in a command that is copied to a shell
 CONTEXT_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:+-]{0,199}")
 CONTEXT_NAME_RULE = "a context's name must start with a letter or digit, and may also contain . _ - + @ :"
+_flag = partial(Topic.CONNECTION.flag, show_default=False)
 
 
-def contexts(ctx: typer.Context) -> list[str]:
-    """Contexts in the kubeconfig."""
-    return _from_kubeconfig("contexts", ctx)
+def _names_of(kind: Literal["clusters", "users", "contexts"]) -> Callable[[typer.Context], list[str]]:
+    """Completes a flag with the names in the kubeconfig."""
 
+    def complete(ctx: typer.Context) -> list[str]:
+        from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, names
 
-def clusters(ctx: typer.Context) -> list[str]:
-    """Clusters in the kubeconfig."""
-    return _from_kubeconfig("clusters", ctx)
+        try:
+            return names(kind, KubernetesOptions(kubeconfig=ctx.params.get("kubeconfig") or ""))
+        except UpgradeError:
+            return []
 
-
-def users(ctx: typer.Context) -> list[str]:
-    """Users in the kubeconfig."""
-    return _from_kubeconfig("users", ctx)
-
-
-def _from_kubeconfig(kind: Any, ctx: typer.Context) -> list[str]:
-    from kubectl_upgrade.world.api.kubeconfig import KubernetesOptions, names
-
-    try:
-        return names(kind, KubernetesOptions(kubeconfig=ctx.params.get("kubeconfig") or ""))
-    except UpgradeError:
-        return []
-
-
-def _ignored(*names: str) -> Any:
-    """A flag of kubectl that is accepted, but has no effect here."""
-    return typer.Option(*names, hidden=True, rich_help_panel=help_topics.UNLISTED)
-
-
-def _flag(*names: str, metavar: str | None = None, text: str, **more: Any) -> Any:
-    """A flag that `options` lists instead of `--help`, as in kubectl."""
-    return typer.Option(
-        *names,
-        metavar=metavar,
-        help=text,
-        hidden=True,
-        show_default=False,
-        rich_help_panel=help_topics.CONNECTION,
-        **more,
-    )
+    return complete
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,7 +47,6 @@ class KubectlFlags:
             "--kubeconfig",
             metavar="FILE",
             help="Use this kubeconfig instead of $KUBECONFIG or ~/.kube/config.",
-            show_default=False,
         ),
     ] = ""
     context: Annotated[
@@ -81,63 +55,64 @@ class KubectlFlags:
             "--context",
             metavar="NAME",
             help="Use this context of the kubeconfig.",
-            autocompletion=contexts,
-            show_default=False,
+            autocompletion=_names_of("contexts"),
         ),
     ] = ""
     cluster: Annotated[
-        str, _flag("--cluster", metavar="NAME", text="Cluster of the kubeconfig.", autocompletion=clusters)
+        str, _flag("--cluster", metavar="NAME", help="Cluster of the kubeconfig.", autocompletion=_names_of("clusters"))
     ] = ""
-    user: Annotated[str, _flag("--user", metavar="NAME", text="User of the kubeconfig.", autocompletion=users)] = ""
-    server: Annotated[str, _flag("--server", "-s", metavar="URL", text="Address and port of the API server.")] = ""
-    token: Annotated[str, _flag("--token", metavar="TOKEN", text="Bearer token; other users can see it in `ps`.")] = ""
+    user: Annotated[
+        str, _flag("--user", metavar="NAME", help="User of the kubeconfig.", autocompletion=_names_of("users"))
+    ] = ""
+    server: Annotated[str, _flag("--server", "-s", metavar="URL", help="Address and port of the API server.")] = ""
+    token: Annotated[str, _flag("--token", metavar="TOKEN", help="Bearer token; other users can see it in `ps`.")] = ""
     certificate_authority: Annotated[
-        str, _flag("--certificate-authority", metavar="FILE", text="CA that signed the API server's certificate.")
+        str, _flag("--certificate-authority", metavar="FILE", help="CA that signed the API server's certificate.")
     ] = ""
     client_certificate: Annotated[
-        str, _flag("--client-certificate", metavar="FILE", text="Client certificate; needs --client-key.")
+        str, _flag("--client-certificate", metavar="FILE", help="Client certificate; needs --client-key.")
     ] = ""
-    client_key: Annotated[str, _flag("--client-key", metavar="FILE", text="Key of the client certificate.")] = ""
+    client_key: Annotated[str, _flag("--client-key", metavar="FILE", help="Key of the client certificate.")] = ""
     tls_server_name: Annotated[
-        str, _flag("--tls-server-name", metavar="NAME", text="Name that the server's certificate must contain.")
+        str, _flag("--tls-server-name", metavar="NAME", help="Name that the server's certificate must contain.")
     ] = ""
     insecure_skip_tls_verify: Annotated[
         bool,
         _flag(
             "--insecure-skip-tls-verify",
-            text="Do not verify the server's certificate. Prints a warning.",
+            help="Do not verify the server's certificate. Prints a warning.",
         ),
     ] = False
     proxy_url: Annotated[
-        str,
-        _flag("--proxy-url", metavar="URL", text="http, https or socks5 proxy to the API server; not in kubectl."),
+        str, _flag("--proxy-url", metavar="URL", help="http, https or socks5 proxy to the API server; not in kubectl.")
     ] = ""
-    as_user: Annotated[str, _flag("--as", metavar="USER", text="Impersonate this user.")] = ""
-    as_uid: Annotated[str, _flag("--as-uid", metavar="UID", text="UID to impersonate, with --as.")] = ""
+    as_user: Annotated[str, _flag("--as", metavar="USER", help="Impersonate this user.")] = ""
+    as_uid: Annotated[str, _flag("--as-uid", metavar="UID", help="UID to impersonate, with --as.")] = ""
     as_group: Annotated[
-        list[str] | None, _flag("--as-group", metavar="GROUP", text="Group to impersonate, with --as; repeatable.")
+        list[str] | None, _flag("--as-group", metavar="GROUP", help="Group to impersonate, with --as; repeatable.")
     ] = None
     as_user_extra: Annotated[
         list[str] | None,
-        _flag("--as-user-extra", metavar="KEY=VALUE", text="Extra field to impersonate, with --as; repeatable."),
+        _flag("--as-user-extra", metavar="KEY=VALUE", help="Extra field to impersonate, with --as; repeatable."),
     ] = None
     request_timeout: Annotated[
         str | None,
         _flag(
             "--request-timeout",
             metavar="TIME",
-            text="Time limit of one request, such as 10s or 2m; 0 for none.  [default: 30s]",
+            help="Time limit of one request, such as 10s or 2m; 0 for none.  [default: 30s]",
         ),
     ] = None
     kuberc: Annotated[
         str,
-        _flag("--kuberc", metavar="FILE", text="kubectl's preferences; they name the credential plugins that may run."),
+        _flag("--kuberc", metavar="FILE", help="kubectl's preferences; they name the credential plugins that may run."),
     ] = ""
-    namespace: Annotated[str, _ignored("--namespace", "-n")] = ""
-    cache_dir: Annotated[str, _ignored("--cache-dir")] = ""
-    disable_compression: Annotated[bool, _ignored("--disable-compression")] = False
+    # these three are accepted, but have no effect here
+    namespace: Annotated[str, Topic.UNLISTED.flag("--namespace", "-n")] = ""
+    cache_dir: Annotated[str, Topic.UNLISTED.flag("--cache-dir")] = ""
+    disable_compression: Annotated[bool, Topic.UNLISTED.flag("--disable-compression")] = False
     level: Annotated[
-        int, _flag("-v", "--v", metavar="LEVEL", text="From level 6 on, print each request to the API server.")
+        int, _flag("-v", "--v", metavar="LEVEL", help="From level 6 on, print each request to the API server.")
     ] = 0
 
     def options(self, request_timeout_seconds: float) -> KubernetesOptions:

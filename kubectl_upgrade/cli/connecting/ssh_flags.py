@@ -4,11 +4,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
-import typer
-
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.kubectl_flags import CONTEXT_NAME, CONTEXT_NAME_RULE
 from kubectl_upgrade.cli.connecting.password_sources import sudo_password
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.settings import Settings
 from kubectl_upgrade.model.errors import UsageError
 
@@ -30,84 +28,52 @@ class SshFlags:
     """How to reach the nodes. The annotation of a field defines its flag."""
 
     ssh_user: Annotated[
-        str | None,
-        typer.Option(
-            "--ssh-user",
-            metavar="USER",
-            help="Log in to nodes as this user.",
-            rich_help_panel=help_topics.NODES,
-        ),
+        str | None, Topic.NODES.flag("--ssh-user", metavar="USER", help="Log in to nodes as this user.", hidden=False)
     ] = None
     ssh_become: Annotated[
-        Become | None,
-        typer.Option(
-            "--ssh-become",
-            help="Become root with this command.  [default: sudo]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
-        ),
+        Become | None, Topic.NODES.flag("--ssh-become", help="Become root with this command.  [default: sudo]")
     ] = None
     sudo_password_file: Annotated[
         Path | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--sudo-password-file",
             metavar="FILE",
             help="Read the sudo password from this file.  [default: $UPGRADE_CP_SUDO_PASSWORD, or ask]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     ssh_bundle: Annotated[
         ScriptSource | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--ssh-bundle",
             metavar="uploaded|installed",
             help="Upload the scripts, or use installed ones (see `bundle`).  [default: uploaded]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     ssh_config: Annotated[
         Path | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--ssh-config",
             metavar="FILE",
             help="ssh configuration instead of ~/.ssh/config; {context} is replaced by the context's name.",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     ssh_jump: Annotated[
         str | None,
-        typer.Option(
-            "--ssh-jump",
-            metavar="HOST",
-            help="Jump host for reaching the nodes: [USER@]HOST[:PORT].",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
-        ),
+        Topic.NODES.flag("--ssh-jump", metavar="HOST", help="Jump host for reaching the nodes: [USER@]HOST[:PORT]."),
     ] = None
     ssh_to: Annotated[
         str | None,
-        typer.Option(
+        Topic.NODES.flag(
             "--ssh-to",
             autocompletion=lambda: ["address", "name"],
             metavar="HOST",
             help="Connect to a node's `address`, its `name`, a pattern such as {name}.example.com, or "
             "NODE=HOST,NODE=HOST.  [default: address]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
         ),
     ] = None
     ssh_connections: Annotated[
         str | None,
-        typer.Option(
-            "--ssh-connections",
-            metavar="N",
-            help="Number of ssh clients at once.  [default: 32]",
-            rich_help_panel=help_topics.NODES,
-            hidden=True,
-        ),
+        Topic.NODES.flag("--ssh-connections", metavar="N", help="Number of ssh clients at once.  [default: 32]"),
     ] = None
 
     def configured_password(self, settings: Settings) -> SudoPassword:

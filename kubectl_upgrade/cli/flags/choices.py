@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.flags.hooks import NoHooks
 from kubectl_upgrade.cli.flags.maintenance import (
     ContainerdFlag,
@@ -30,6 +29,7 @@ from kubectl_upgrade.cli.flags.planning import (
     with_drain_waiver,
 )
 from kubectl_upgrade.cli.flags.workers import WorkerFlags
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
@@ -49,10 +49,8 @@ PolicyFile = Annotated[
 ]
 Surge = Annotated[
     bool,
-    typer.Option(
-        "--surge",
-        help="Keep Deployments with one replica available: start the replacement before the pod stops.",
-        rich_help_panel=help_topics.DRAINS,
+    Topic.DRAINS.flag(
+        "--surge", help="Keep Deployments with one replica available: start the replacement before the pod stops."
     ),
 ]
 
@@ -65,12 +63,11 @@ class PlanFlags(WorkerFlags):
     to: To = ""
     via: Annotated[
         list[str] | None,
-        typer.Option(
+        Topic.VERSION.flag(
             "--via",
             metavar="VERSION",
             help="Patch version for an intermediate minor; repeatable. Default: the newest that all control planes "
             "can install.",
-            rich_help_panel=help_topics.VERSION,
         ),
     ] = None
     may_lose: MayLose = None
@@ -79,66 +76,47 @@ class PlanFlags(WorkerFlags):
     force: Force = False
     restart_once: Annotated[
         bool,
-        typer.Option(
+        Topic.RARE.flag(
             "--restart-once/--no-restart-once",
             help="Replace the components of a control plane and its kubelet in a single restart. Otherwise kubeadm "
             "restarts them one at a time.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
         ),
     ] = True
     no_kubelet_via_endpoint: Annotated[
         bool,
-        typer.Option(
+        Topic.RARE.flag(
             "--no-kubelet-via-endpoint",
             help="With --no-restart-once: keep a control plane's kubelet connected to the local API server while "
             "kubeadm replaces it. This is slower.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
         ),
     ] = False
     no_trial: Annotated[
-        bool,
-        typer.Option(
-            "--no-trial",
-            help="Do not test the new version on a copy of the data first.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
-        ),
+        bool, Topic.RARE.flag("--no-trial", help="Do not test the new version on a copy of the data first.")
     ] = False
     two_step: Annotated[
         bool,
-        typer.Option(
+        Topic.RARE.flag(
             "--two-step",
             help="Let the new control planes emulate the current minor, then pause. The next `apply` completes the "
             "upgrade.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
         ),
     ] = False
     reconfigure: Annotated[
         bool,
-        typer.Option(
-            "--reconfigure",
-            help="Roll out the current kubeadm-config and kubelet-config, without an upgrade.",
-            rich_help_panel=help_topics.MAINTENANCE,
+        Topic.MAINTENANCE.flag(
+            "--reconfigure", help="Roll out the current kubeadm-config and kubelet-config, without an upgrade."
         ),
     ] = False
     renew_certificates: Annotated[
         bool,
-        typer.Option(
-            "--renew-certificates",
-            help="Renew the certificates that kubeadm manages, without an upgrade.",
-            rich_help_panel=help_topics.MAINTENANCE,
+        Topic.MAINTENANCE.flag(
+            "--renew-certificates", help="Renew the certificates that kubeadm manages, without an upgrade."
         ),
     ] = False
     no_availability_probe: Annotated[
         bool,
-        typer.Option(
-            "--no-availability-probe",
-            help="Do not measure the availability of the API during the upgrade.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
+        Topic.RARE.flag(
+            "--no-availability-probe", help="Do not measure the availability of the API during the upgrade."
         ),
     ] = False
     os_updates: OsUpdatesFlag = None
@@ -146,10 +124,9 @@ class PlanFlags(WorkerFlags):
     containerd: ContainerdFlag = None
     no_drain: Annotated[
         bool,
-        typer.Option(
+        Topic.DRAINS.flag(
             "--no-drain",
             help="Upgrade kubelets under running pods, which Kubernetes does not support. Needs --waive-until DATE.",
-            rich_help_panel=help_topics.DRAINS,
         ),
     ] = False
     surge: Surge = False

@@ -5,10 +5,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
-import typer
-
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.connecting.connection import hooks_directory
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.cli.terminal.output import notify
 from kubectl_upgrade.model.errors import PlanError
@@ -19,7 +17,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world.hooks.directory import HooksDirectory
 
-NoHooks = Annotated[bool, typer.Option("--no-hooks", help="Do not run your hooks.", rich_help_panel=help_topics.DRAINS)]
+NoHooks = Annotated[bool, Topic.DRAINS.flag("--no-hooks", help="Do not run your hooks.")]
 
 
 def warn_about_misnamed_hooks(flag: Path | None) -> None:

@@ -4,9 +4,7 @@ import re
 from dataclasses import replace
 from typing import Annotated, Literal
 
-import typer
-
-from kubectl_upgrade.cli import help_topics
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.settings import Settings, config_path
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.host.containerd import ContainerdRelease
@@ -22,32 +20,29 @@ Reboot = Literal["needed", "always", "never"]
 
 OsUpdatesFlag = Annotated[
     OsUpdates | None,
-    typer.Option(
+    Topic.MAINTENANCE.flag(
         "--os-updates",
         help="Install operating system updates while nodes are drained. Without a value, only security updates. "
         "Without --to, Kubernetes is not upgraded.",
         show_default=False,
-        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 RebootFlag = Annotated[
     Reboot | None,
-    typer.Option(
+    Topic.MAINTENANCE.flag(
         "--reboot",
         help="Reboot nodes while they are drained. Default: only nodes that need it after --os-updates. Without --to, "
         "Kubernetes is not upgraded.",
         show_default=False,
-        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 ContainerdFlag = Annotated[
     str | None,
-    typer.Option(
+    Topic.MAINTENANCE.flag(
         "--containerd",
         metavar="VERSION",
         help="Move nodes to this version of containerd, such as 2.3 or 2.3.8, and reboot them. Without --to, "
         "Kubernetes is not upgraded.",
-        rich_help_panel=help_topics.MAINTENANCE,
     ),
 ]
 

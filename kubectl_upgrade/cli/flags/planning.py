@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.completion import targets, waivable_checks
 from kubectl_upgrade.cli.flags.workload_names import workload_names
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.names import DRAIN
 from kubectl_upgrade.text.formatting import visible
@@ -19,14 +19,13 @@ if TYPE_CHECKING:
 
 To = Annotated[
     str,
-    typer.Option(
+    Topic.VERSION.flag(
         "--to",
         metavar="VERSION",
         autocompletion=targets,
         help="v1.35.4, v1.35 (its newest patch) or latest-patch (of the current minor). Default: the newest patch of "
         "the next minor. Versions come from the package repositories of the control planes.",
         show_default=False,
-        rich_help_panel=help_topics.VERSION,
     ),
 ]
 
@@ -53,52 +52,39 @@ ProbeWorkers = Literal["auto", "all", "sample", "none"]
 
 ProbeWorkersFlag = Annotated[
     ProbeWorkers,
-    typer.Option(
-        "--probe-workers",
-        help="Workers to check over ssh. auto: all up to 200, else some of each pool.",
-        rich_help_panel=help_topics.RARE,
-        hidden=True,
-    ),
+    Topic.RARE.flag("--probe-workers", help="Workers to check over ssh. auto: all up to 200, else some of each pool."),
 ]
 
 Waive = Annotated[
     list[str] | None,
-    typer.Option(
+    Topic.WAIVERS.flag(
         "--waive",
         metavar="CHECK=REASON@until=DATE",
         autocompletion=waivable_checks,
         help="Accept all findings of a check until DATE (YYYY-MM-DD); repeatable.",
-        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 WaiveUntil = Annotated[
     str,
-    typer.Option(
+    Topic.WAIVERS.flag(
         "--waive-until",
         metavar="DATE",
         help="Expiry date of --no-drain, --force and each --waive that has none, such as 2027-01-31.",
         show_default=False,
-        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 MayLose = Annotated[
     list[str] | None,
-    typer.Option(
+    Topic.WAIVERS.flag(
         "--may-lose",
         metavar="NAME",
         help="Accept that this workload (NAMESPACE/NAME) or namespace loses its local data, and pods without a "
         "controller; repeatable.",
-        rich_help_panel=help_topics.WAIVERS,
     ),
 ]
 Force = Annotated[
     bool,
-    typer.Option(
-        "--force",
-        help="Accept nodes that are marked as being upgraded (waives no-upgrade-in-process).",
-        rich_help_panel=help_topics.RARE,
-        hidden=True,
-    ),
+    Topic.RARE.flag("--force", help="Accept nodes that are marked as being upgraded (waives no-upgrade-in-process)."),
 ]
 _UNTIL = "@until="
 _FORCED = "no-upgrade-in-process"

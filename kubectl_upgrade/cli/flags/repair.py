@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from kubectl_upgrade.cli import help_topics
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.model.errors import UsageError
 
 # the other parameters of `plan` that a repair uses
@@ -19,28 +19,18 @@ class RepairFlags:
 
     repair: Annotated[
         bool,
-        typer.Option(
-            "--repair",
-            help="Diagnose the control plane over ssh, and plan its repair. Needs no API.",
-            rich_help_panel=help_topics.REPAIR,
-        ),
+        Topic.REPAIR.flag("--repair", help="Diagnose the control plane over ssh, and plan its repair. Needs no API."),
     ] = False
     host: Annotated[
         list[str] | None,
-        typer.Option(
-            "--host",
-            metavar="ADDRESS",
-            help="With --repair: a node to start from; repeatable.",
-            rich_help_panel=help_topics.REPAIR,
-        ),
+        Topic.REPAIR.flag("--host", metavar="ADDRESS", help="With --repair: a node to start from; repeatable."),
     ] = None
     restore: Annotated[
         str | None,
-        typer.Option(
+        Topic.REPAIR.flag(
             "--restore",
             metavar="BACKUP|PATH",
             help="With --repair: restore this backup, or a snapshot on a control plane.",
-            rich_help_panel=help_topics.REPAIR,
         ),
     ] = None
 

@@ -4,10 +4,8 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Literal, get_args
 
-import typer
-
-from kubectl_upgrade.cli import help_topics
 from kubectl_upgrade.cli.completion import nodes
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.settings import seconds
 from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.plan.types import ClosingTime, TimeOfDay, TimeZone
@@ -41,111 +39,80 @@ class WorkerFlags:
 
     max_unavailable: Annotated[
         str,
-        typer.Option(
-            "--max-unavailable",
-            metavar="N|P%",
-            help="How many workers of a pool to upgrade at a time.",
-            rich_help_panel=help_topics.WORKERS,
+        Topic.WORKERS.flag(
+            "--max-unavailable", metavar="N|P%", help="How many workers of a pool to upgrade at a time."
         ),
     ] = "10%"
     max_failures: Annotated[
         int,
-        typer.Option(
-            "--max-failures",
-            min=0,
-            max=10000,
-            metavar="N",
-            help="Stop when more than N workers of a pool have failed.",
-            rich_help_panel=help_topics.WORKERS,
+        Topic.WORKERS.flag(
+            "--max-failures", min=0, max=10000, metavar="N", help="Stop when more than N workers of a pool have failed."
         ),
     ] = 0
     canary: Annotated[
         int,
-        typer.Option(
-            "--canary",
-            min=0,
-            max=10000,
-            metavar="N",
-            help="Upgrade N workers of each pool first, one at a time.",
-            rich_help_panel=help_topics.WORKERS,
+        Topic.WORKERS.flag(
+            "--canary", min=0, max=10000, metavar="N", help="Upgrade N workers of each pool first, one at a time."
         ),
     ] = 0
     soak: Annotated[
         int | None,
-        typer.Option(
+        Topic.WORKERS.flag(
             "--soak",
             parser=whole_seconds,
             metavar="TIME",
             help="Keep `apply` waiting this long after the canaries, such as 10m; at most 24h.",
-            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     pause_after_canary: Annotated[
-        bool,
-        typer.Option(
-            "--pause-after-canary",
-            help="Stop after the canaries; the next `apply` continues.",
-            rich_help_panel=help_topics.WORKERS,
-        ),
+        bool, Topic.WORKERS.flag("--pause-after-canary", help="Stop after the canaries; the next `apply` continues.")
     ] = False
     select: Annotated[
         list[str] | None,
-        typer.Option(
+        Topic.WORKERS.flag(
             "--select",
             metavar="NODE|LABELS",
             autocompletion=nodes,
             help="Upgrade only these workers: a node name or a label selector; repeatable.",
-            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     exclude: Annotated[
         list[str] | None,
-        typer.Option(
+        Topic.WORKERS.flag(
             "--exclude",
             metavar="NODE|LABELS",
             autocompletion=nodes,
             help="Do not upgrade these workers: a node name or a label selector; repeatable. With --repair: a control "
             "plane that is gone.",
-            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
     drain_timeout: Annotated[
         int | None,
-        typer.Option(
+        Topic.DRAINS.flag(
             "--drain-timeout",
             parser=whole_seconds,
             metavar="TIME",
             help="Time limit for the whole drain of one node, such as 900 or 15m. By default, it is 15m without "
             "progress, which grace periods and probes can extend up to 2h.",
-            rich_help_panel=help_topics.DRAINS,
         ),
     ] = None
     on_drain_timeout: Annotated[
         OnDrainTimeout,
-        typer.Option(
-            "--on-drain-timeout",
-            help="When a drain times out: stop the run, or skip that worker.",
-            rich_help_panel=help_topics.DRAINS,
-        ),
+        Topic.DRAINS.flag("--on-drain-timeout", help="When a drain times out: stop the run, or skip that worker."),
     ] = "stop"
     drain_limit: Annotated[
         int | None,
-        typer.Option(
+        Topic.RARE.flag(
             "--drain-limit",
             parser=whole_seconds,
             metavar="TIME",
             help="Time limit for all drains of a pool in one apply.",
-            rich_help_panel=help_topics.RARE,
-            hidden=True,
         ),
     ] = None
     window: Annotated[
         str,
-        typer.Option(
-            "--window",
-            metavar="WINDOW",
-            help="Maintenance window for control planes and workers, " + _WINDOW_FIX,
-            rich_help_panel=help_topics.WORKERS,
+        Topic.WORKERS.flag(
+            "--window", metavar="WINDOW", help="Maintenance window for control planes and workers, " + _WINDOW_FIX
         ),
     ] = ""
 
@@ -187,17 +154,14 @@ class RollbackWorkerFlags(WorkerFlags):
     """The same flags, with the help of `rollback`, which cannot leave a newer kubelet running."""
 
     # `rollback` refuses it, and says why
-    select: Annotated[list[str] | None, typer.Option("--select", rich_help_panel=help_topics.UNLISTED, hidden=True)] = (
-        None
-    )
+    select: Annotated[list[str] | None, Topic.UNLISTED.flag("--select")] = None
     exclude: Annotated[
         list[str] | None,
-        typer.Option(
+        Topic.WORKERS.flag(
             "--exclude",
             metavar="NODE|LABELS",
             autocompletion=nodes,
             help="Leave out these workers because they are down: a node name or a label selector; repeatable.",
-            rich_help_panel=help_topics.WORKERS,
         ),
     ] = None
 

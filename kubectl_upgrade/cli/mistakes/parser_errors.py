@@ -7,7 +7,7 @@ from typing import Any
 
 from typer._click import exceptions as parser
 
-from kubectl_upgrade.cli.help_topics import UNLISTED
+from kubectl_upgrade.cli.help_topics import Topic
 from kubectl_upgrade.cli.mistakes.hints import instead_of_flag
 from kubectl_upgrade.model.errors import UsageError
 
@@ -50,7 +50,7 @@ def unknown_flag(typed: str, context: Any) -> UsageError:
 
 def help_for(name: str, context: Any) -> str:
     """Where a flag of the context's command is described."""
-    if getattr(flags_of(context)[name], "rich_help_panel", None) == UNLISTED:
+    if getattr(flags_of(context)[name], "rich_help_panel", None) == Topic.UNLISTED:
         return f"remove {name}, which this command does not use"
     page = "kubectl upgrade-cp options" if flags_of(context)[name].hidden else f"{context.command_path} --help"
     return f"see {name} in `{page}`"
