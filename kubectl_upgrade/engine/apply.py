@@ -29,7 +29,7 @@ from kubectl_upgrade.engine.result.downtime import look_at_outages
 from kubectl_upgrade.engine.run_state import lock
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
-from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS
+from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, in_background
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Run, open_run, take_lock
 from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.model.errors import (
@@ -148,7 +148,11 @@ async def _run_plan(run: Run, held: lock.Holder, ready: ReadyPlan, limits: Limit
             await fence_control_planes(run)
         await remove_marks_of_absent(run, examined.absent)
         await release_skipped_rollouts(run, examined.absent)
-        async with measure_availability(run, held.created), watch_disk_pressure(run), explain_failed_wait(run):
+        async with (
+            measure_availability(run, held.created),
+            in_background(watch_disk_pressure(run)),
+            explain_failed_wait(run),
+        ):
             await run_stages(run, examined.absent, limits)
     except UpgradeError as error:
         await look_at_outages(run)

@@ -10,12 +10,12 @@ from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.handlers.uploads import Uploader
 from kubectl_upgrade.engine.loop.stage import for_each_target
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
+from kubectl_upgrade.engine.remote.output import report_line
 from kubectl_upgrade.engine.run_state.events import (
     Note,
     StageBegins,
     StepBegins,
     StepEnds,
-    StepSays,
     TargetBegins,
     TargetEnds,
     Watch,
@@ -163,7 +163,7 @@ class Preparation:
                 guard.raise_if_given_up(action, opened.machine, self.stop.command)
             began = clock.monotonic()
             self.watch(StepBegins(step_id, planned.step.TITLE))
-            progress = partial(self._progress, step_id)
+            progress = partial(report_line, self.watch, step_id)
             act = partial(opened.act, step_id, self.read.with_proof(planned.step, action), progress)
             if isinstance(planned.step, UploadFiles):
                 await opened.fenced(partial(self._uploader(opened, hop, target, step_id).run, planned.step, step_id))
@@ -189,7 +189,7 @@ class Preparation:
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
 
     def _uploader(self, opened: OpenNode, hop: Hop, target: NodeTarget, step_id: StepId) -> Uploader:
-        progress = partial(self._progress, step_id)
+        progress = partial(report_line, self.watch, step_id)
         return Uploader(
             world=self.world,
             plan=self.plan,
@@ -202,7 +202,7 @@ class Preparation:
         )
 
     def _pod_test(self, opened: OpenNode, step_id: StepId) -> PodTestRunner:
-        world, progress = self.world, partial(self._progress, step_id)
+        world, progress = self.world, partial(report_line, self.watch, step_id)
         return PodTestRunner(
             nodes=world.nodes,
             machine=opened.machine,
@@ -217,10 +217,6 @@ class Preparation:
             last=opened.last_attempt(step_id),
             on_start=lambda start: self.test_pods.update({opened.machine.name: start}),
         )
-
-    def _progress(self, step_id: StepId, line: str) -> None:
-        warning = Tag.WARNING.text(line)
-        self.watch(StepSays(step_id, line) if warning is None else Note(f"{step_id.target}: {warning}"))
 
     async def _release(self, target: NodeTarget) -> None:
         await release_node(self.world, machine(target), lambda line: self.watch(Note(line)))

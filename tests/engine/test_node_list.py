@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from kubectl_upgrade.engine.gates.capacity import node_of
-from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
+from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.planfile.stages.targets import node_targets
@@ -15,6 +15,8 @@ from kubectl_upgrade.simulation.faults import Fault, Point
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.targets import Worker
+from kubectl_upgrade.workloads.shared_list import SharedList
+from kubectl_upgrade.world import World
 from tests.support.operator import Operator
 
 
@@ -22,6 +24,10 @@ def _list_requests(model: ModelCluster) -> int:
     """How many lists of Nodes were requested."""
     list_of_nodes = Point(call="cluster.list", path="/api/v1/nodes", moment="before")
     return (model.faults.crossed or []).count(list_of_nodes)
+
+
+def _node_list(world: World) -> SharedList[tuple[NodeObject, ...]]:
+    return SharedList(world.clock, lambda: read_nodes(world.cluster))
 
 
 def _model() -> ModelCluster:
@@ -37,7 +43,7 @@ def _cordoned(found: tuple[NodeObject, ...]) -> list[str]:
 async def test_simultaneous_callers_share_one_list() -> None:
     model = _model()
 
-    look = SharedNodeList(simulated_world(model))
+    look = _node_list(simulated_world(model))
     found = await asyncio.gather(*(look.fresh() for _ in range(50)))
     assert _list_requests(model) == 1
     assert all(one is found[0] for one in found)
@@ -48,7 +54,7 @@ async def test_a_caller_during_a_request_gets_the_next_list() -> None:
     model = _model()
 
     world = simulated_world(model)
-    look = SharedNodeList(world)
+    look = _node_list(world)
     first = asyncio.create_task(look.fresh())
     await asyncio.sleep(0.015)  # the server has answered, and the response is on its way
     await simulated_world(model).cluster.patch("/api/v1/nodes/w1", {"spec": {"unschedulable": True}})
@@ -61,7 +67,7 @@ async def test_a_caller_during_a_request_gets_the_next_list() -> None:
 async def test_nodes_are_listed_at_most_once_a_second() -> None:
     model = _model()
 
-    look = SharedNodeList(simulated_world(model))
+    look = _node_list(simulated_world(model))
     for _ in range(10):
         await look.fresh()
     assert _list_requests(model) == 10
@@ -72,7 +78,7 @@ async def test_a_failure_reaches_every_caller_and_the_next_call_lists_again() ->
     model = _model()
     model.faults.add(Fault(kind="api-unreachable", call="cluster.list", seconds=5))
 
-    look = SharedNodeList(simulated_world(model))
+    look = _node_list(simulated_world(model))
     failed = await asyncio.gather(*(look.fresh() for _ in range(3)), return_exceptions=True)
     assert [type(error) for error in failed] == [ApiError] * 3
     assert _list_requests(model) == 1
@@ -84,7 +90,7 @@ async def test_a_failure_reaches_every_caller_and_the_next_call_lists_again() ->
 async def test_other_callers_are_served_when_the_first_is_cancelled(seconds: float) -> None:
     model = _model()
 
-    look = SharedNodeList(simulated_world(model))
+    look = _node_list(simulated_world(model))
     first = asyncio.create_task(look.fresh())
     await asyncio.sleep(0)
     others = [asyncio.create_task(look.fresh()) for _ in range(2)]
@@ -98,7 +104,7 @@ async def test_other_callers_are_served_when_the_first_is_cancelled(seconds: flo
 async def test_every_worker_is_found_in_the_list_unless_it_was_replaced():
     model = sample(1, 12)
     workers = [one for one in node_targets(await Operator(model).plan()) if isinstance(one, Worker)]
-    nodes = await SharedNodeList(simulated_world(model)).fresh()
+    nodes = await _node_list(simulated_world(model)).fresh()
     assert [node_of(worker, nodes).name for worker in workers] == [worker.name for worker in workers]
     for changed in ({"uid": "another"}, {"name": "w99", "uid": "gone"}):
         assert node_of(replace(workers[0], node=replace(workers[0].node, **changed)), nodes) is None

@@ -1,15 +1,14 @@
 """Gates share their lists of pods, but never judge by one that is known to be outdated."""
 
-from functools import cache
 from types import SimpleNamespace
 
 from bench.api_load import cluster_of_teams
 from kubectl_upgrade.engine.health.record_node import _pods_of
-from kubectl_upgrade.engine.health.shared_reads import SharedReads, shared_reads
 from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.workloads.health import DEPLOYMENT, Workload
 from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.shared_reads import SharedReads
 from tests.support.health_gate import pods_of
 
 APP = Workload(DEPLOYMENT, "team0/app0")
@@ -33,8 +32,8 @@ async def test_a_slow_list_does_not_replace_a_later_one():
 async def test_a_recent_list_is_reused_only_if_it_agrees_with_the_pods_of_the_node():
     model = cluster_of_teams(2, 200, namespaces=1, pods_per_worker=100)
     reader = reader_of(model)
-    run = SimpleNamespace(world=reader.world, health=reader, state=cache(lambda kind: kind()))
-    reads = shared_reads(run)
+    reads = SharedReads(reader)
+    run = SimpleNamespace(world=reader.world, shared_reads=reads)
     ready = (await reads.pods([APP])).tally(APP).ready
     listed_at = reads.listed_at(APP)
     await _pods_of(run, await reader.node("w1"), [APP])

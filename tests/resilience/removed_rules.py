@@ -9,10 +9,10 @@ import sys
 from bench.figures import print_error, print_figure
 from kubectl_upgrade.engine.handlers import uploads
 from kubectl_upgrade.engine.health import record_node
-from kubectl_upgrade.engine.health.shared_reads import SharedReads
 from kubectl_upgrade.engine.remote import member_health
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
 from kubectl_upgrade.operations import status
+from kubectl_upgrade.workloads.shared_reads import SharedReads
 from tests.resilience.busy.mutants import Mutant, noticing_test
 
 _GUARD, _READS = "tests/engine/test_load_guard.py", "tests/engine/test_shared_reads.py"

@@ -6,7 +6,6 @@ The Lease also has the run's outages. Neither is in the lock, because that is re
 import zlib
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import accumulate
 
 import msgspec
 
@@ -73,8 +72,7 @@ def encode_baseline(baseline: Baseline) -> str:
     position = {node: number for number, node in enumerate(nodes)}
     entries = []
     for workload, served in sorted(baseline.entries.items()):
-        positions = sorted(position[node] for node in served.nodes)
-        distances = [index - before for before, index in zip([0, *positions], positions, strict=False)]
+        distances = snapshot_store.distances_of(served.nodes, position)
         entry = _Entry(*workload, served.replicas, sorted(served.revisions), distances, served.moved_after)
         entry.unrelated, entry.unrelated_pods = served.unrelated, sorted(served.unrelated_pods)
         entry.everywhere, entry.generation = served.everywhere, served.generation
@@ -102,7 +100,7 @@ def decode_baseline(text: str) -> Baseline | None:
         served = {
             Workload(visible(entry.kind), visible(entry.name)): BaselineEntry(
                 replicas=entry.replicas,
-                nodes=frozenset(stored.nodes[position] for position in accumulate(entry.nodes)),
+                nodes=snapshot_store.nodes_at(entry.nodes, stored.nodes),
                 revisions=frozenset(entry.revisions),
                 moved_after=entry.moved_after,
                 unrelated=entry.unrelated,
@@ -205,7 +203,5 @@ async def _write_lease(run: Run, text: str) -> None:
     try:
         await run.cluster.patch(BASELINE_PATH, {"metadata": wanted})
     except NotFoundError:
-        metadata = {"name": BASELINE_NAME, "namespace": "kube-system", **wanted}
-        body = {"apiVersion": owner["apiVersion"], "kind": "Lease", "metadata": metadata, "spec": {}}
-        await run.cluster.create(LOCK_COLLECTION, body)
+        await run.cluster.create(LOCK_COLLECTION, lock.new_lease(BASELINE_NAME, wanted, spec={}))
     run.state(_InLease).outages = outages

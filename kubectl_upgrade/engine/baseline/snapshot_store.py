@@ -2,9 +2,9 @@
 
 import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import accumulate, pairwise
 
 import msgspec
@@ -57,11 +57,7 @@ def unpack(text: str) -> bytes:
 def encode_snapshot(snapshot: Snapshot) -> str:
     """What a later comparison needs of the snapshot."""
     position = {node: number for number, node in enumerate(snapshot.boots)}
-
-    def distances(nodes: frozenset[str]) -> list[int]:
-        positions = sorted(position[node] for node in nodes if node in position)
-        return [index - before for before, index in pairwise([0, *positions])]
-
+    distances = partial(distances_of, position=position)
     states = [
         (subject, state.wanted, state.ready, state.restarting, state.failing, state.api_version, state.last_success)
         for subject, state in sorted(snapshot.states.items())
@@ -95,13 +91,13 @@ def decode_snapshot(text: str) -> Snapshot | None:
     try:
         stored = msgspec.json.decode(unpack(text), type=_Stored)
         nodes = [visible(name) for name in stored.boots]
-        present = {_safe(subject): _nodes_at(steps, nodes) for subject, steps in stored.present}
+        present = {_safe(subject): nodes_at(steps, nodes) for subject, steps in stored.present}
         placements = {
-            _safe(subject): Placement(revision, _nodes_at(steps, nodes))
+            _safe(subject): Placement(revision, nodes_at(steps, nodes))
             for subject, revision, steps in stored.placements
         }
         devices = {device: dict(zip(nodes, amounts, strict=True)) for device, amounts in stored.devices}
-        untainted = _nodes_at(stored.untainted, nodes)
+        untainted = nodes_at(stored.untainted, nodes)
     except ValueError, IndexError, zlib.error, msgspec.MsgspecError:
         return None
     return Snapshot(
@@ -147,7 +143,14 @@ def shorten_snapshot(text: str, longest: int) -> str:
     return text if len(text) <= longest else ""
 
 
-def _nodes_at(distances: Iterable[int], nodes: Sequence[str]) -> frozenset[str]:
+def distances_of(nodes: Iterable[str], position: Mapping[str, int]) -> list[int]:
+    """The positions of these nodes, delta-encoded so that they compress well."""
+    positions = sorted(position[node] for node in nodes if node in position)
+    return [index - before for before, index in pairwise([0, *positions])]
+
+
+def nodes_at(distances: Iterable[int], nodes: Sequence[str]) -> frozenset[str]:
+    """The reverse of `distances_of`."""
     return frozenset(nodes[at] for at in accumulate(distances))
 
 

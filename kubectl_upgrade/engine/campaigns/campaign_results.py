@@ -7,6 +7,7 @@ from typing import Literal
 import msgspec
 
 from kubectl_upgrade.engine.run_state.campaign_state import NAME
+from kubectl_upgrade.engine.run_state.lock import new_lease
 from kubectl_upgrade.model.errors import ConflictError, NotFoundError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, RESULTS_NAME, RESULTS_PATH
 from kubectl_upgrade.world import Cluster, Json
@@ -73,9 +74,7 @@ async def _try_update(cluster: Cluster, change: Callable[[list[Result]], list[Re
         return
     annotations = {_RESULTS: msgspec.json.encode(changed[-_KEPT:]).decode()}
     if lease is None:
-        metadata = {"name": RESULTS_NAME, "namespace": "kube-system", "annotations": annotations}
-        body = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": {}}
-        await cluster.create(LOCK_COLLECTION, body)
+        await cluster.create(LOCK_COLLECTION, new_lease(RESULTS_NAME, {"annotations": annotations}, spec={}))
     else:
         preconditions = {key: lease["metadata"][key] for key in ("uid", "resourceVersion")}
         await cluster.patch(RESULTS_PATH, {"metadata": {**preconditions, "annotations": annotations}})

@@ -7,6 +7,7 @@ from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError
+from kubectl_upgrade.model.host.system import BACKUPS_FOLDER
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import StageTarget, targets_of
@@ -14,8 +15,6 @@ from kubectl_upgrade.steps.components.etcd import BackupEtcd
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import BACKUP_SUMS, Fence, Machine, World
 from kubectl_upgrade.world.state.backup_directory import NodeBackup
-
-BACKUPS = "/var/backups/upgrade-cp"
 
 
 def backs_up(stage: Stage) -> bool:
@@ -28,7 +27,7 @@ def backup_directories(plan: Plan, past: JournalState, run: str) -> Iterator[tup
     for hop in plan.hops:
         names = [target.name for stage in hop.stages for target in _saved(plan, hop, stage, past)]
         if names:
-            yield f"{BACKUPS}/{run[:8]}-{hop.to}", ", ".join(dict.fromkeys(names))
+            yield f"{BACKUPS_FOLDER}/{run[:8]}-{hop.to}", ", ".join(dict.fromkeys(names))
 
 
 def kept_backups(plan: Plan, past: JournalState, run: str) -> Iterator[str]:

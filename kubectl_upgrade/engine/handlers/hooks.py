@@ -34,8 +34,8 @@ async def run_planned_hook(call: StepCall[Hook]) -> None:
         await _run_hook(call.run, call.target, call.id, call.step)
 
 
-async def _run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> str:
-    """Run a hook for a node or a hop, and return what it printed. StepError unless it exits 0 in time."""
+async def _run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> None:
+    """Run a hook for a node or a hop. StepError unless it exits 0 in time."""
     printed = Printed(lambda line: run.watch(StepSays(step_id, line)))
     values = {"MOMENT": hook.NAME, "RUN": run.fence.run, "PLAN": digest(run.plan), "CONTEXT": run.world.context}
     if isinstance(target, WholeCluster):
@@ -59,7 +59,6 @@ async def _run_hook(run: Run, target: Target, step_id: StepId, hook: Hook) -> st
             f"{step_id}: your hook {hook.NAME} {how}. Last lines of its output:\n{printed.tail}",
             fix="fix the cause, then run apply again, which starts the hook again",
         ).with_output(printed.text, kept)
-    return printed.text
 
 
 async def _keep(run: Run, step_id: StepId, printed: Printed) -> str:

@@ -1,13 +1,14 @@
 """Confirms before a drain that the node still has its prepared images: a kubelet deletes unused ones to free space."""
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner
-from kubectl_upgrade.engine.handlers.uploads import run_upload, upload_of_hop
+from kubectl_upgrade.engine.handlers.uploads import run_upload
 from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.software.binaries import PullImages
+from kubectl_upgrade.steps.software.uploads import UploadFiles
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.text.formatting import some_of
 
@@ -15,17 +16,16 @@ from kubectl_upgrade.text.formatting import some_of
 async def confirm_images(drain: StepCall[Step]) -> None:
     """Repeat the hop's pull-images if an image is missing. Raises StepError if one that the node needs stays so."""
     past = drain.past
-    if any(past.attempt(later) for later in past.actions_after(drain.planned)):
+    if past.has_started_after(drain.planned):
         return  # an earlier apply has drained the node, and its action may still be running
-    planned = (step for stage in drain.stage_target.hop.stages for step in stage.steps)
-    pull = next((StepCall[PullImages](past, step) for step in planned if isinstance(step.step, PullImages)), None)
+    pull = drain.other_step_of_hop(PullImages)
     if pull is None:
         return
     missing, last = await _missing_images(pull), past.attempt(pull.planned)
     is_pulling = last is not None and last.state == "running"
     if missing:
         pull.run.note(f"{pull.node.name}: pulling images again that were deleted from the node: {some_of(missing)}")
-    upload = upload_of_hop(drain)
+    upload = drain.other_step_of_hop(UploadFiles)
     earlier = past.attempt(upload.planned) if upload else None
     if upload and not is_pulling and (missing or (earlier and earlier.exit_code != 0)):
         await run_upload(upload)

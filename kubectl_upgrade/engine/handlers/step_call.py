@@ -11,16 +11,15 @@ from typing import cast
 
 from kubectl_upgrade.engine.remote.actions import ActionRunner, Attend
 from kubectl_upgrade.engine.remote.load_guard import LoadGuard
+from kubectl_upgrade.engine.remote.output import report_line
 from kubectl_upgrade.engine.remote.reboots import if_lost
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.engine.run_state import lock
-from kubectl_upgrade.engine.run_state.events import Note, StepSays
 from kubectl_upgrade.engine.run_state.published_progress import progress_of
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, unanswered
 from kubectl_upgrade.engine.run_state.run import Run, step_context
 from kubectl_upgrade.model.errors import ApiError, UpgradeError
 from kubectl_upgrade.model.plan.inventory import ControlPlane
-from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import PlannedStep
 from kubectl_upgrade.planfile.stages.targets import StageTarget
@@ -67,6 +66,11 @@ class StepCall[S: Step]:
             raise TypeError(f"{self.target.name} is not a node")
         return self.target
 
+    def other_step_of_hop[Kind: Step](self, kind: type[Kind]) -> StepCall[Kind] | None:
+        """The hop's first step of this kind, to be repeated on this call's node."""
+        planned = (step for stage in self.stage_target.hop.stages for step in stage.steps)
+        return next((StepCall(self.past, step) for step in planned if isinstance(step.step, kind)), None)
+
 
 async def run_step(call: StepCall[Step]) -> None:
     """Run the step's action on its node. A step without an action waits, or uses the API."""
@@ -95,19 +99,12 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
     run, target, action = call.run, call.node, call.past.action(call.planned)
     if action is None:
         raise TypeError(f"{call.id} has no action")
-    step_id = call.id
-
-    def progress(line: str) -> None:
-        # warnings are shown even without --verbose
-        warning = Tag.WARNING.text(line)
-        run.watch(StepSays(step_id, line) if warning is None else Note(f"{target.name}: {warning}"))
-
     runner = ActionRunner(
         nodes=run.world.nodes,
         clock=run.world.clock,
         machine=machine(target),
         fence=run.fence,
-        id=step_id,
+        id=call.id,
         last=call.past.attempt(call.planned),
         stop=run.stop,
         preparatory=call.stage_target.stage.is_non_disruptive and not call.stage_target.stage.is_best_effort,
@@ -115,7 +112,7 @@ async def action_runner(call: StepCall[Step]) -> AsyncIterator[tuple[ActionRunne
         if_lost=lambda: if_lost(run, target),
         may_retry=lambda unit: run.campaign is None or run.campaign.may_retry(unit),
         on_failure=run.failed_units.add,
-        progress=progress,
+        progress=partial(report_line, run.watch, call.id),
     )
     await require_lock(run, target)
     async with named_in_lock(call) if runner.reboots else nullcontext():

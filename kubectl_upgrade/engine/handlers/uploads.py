@@ -138,14 +138,8 @@ async def run_upload(call: StepCall[UploadFiles]) -> None:
         await run_guarded(call, runner, action)
 
 
-def upload_of_hop(call: StepCall[Step]) -> StepCall[UploadFiles] | None:
-    """The hop's upload, to be repeated on this call's node."""
-    planned = (step for stage in call.stage_target.hop.stages for step in stage.steps)
-    return next((StepCall(call.past, step) for step in planned if isinstance(step.step, UploadFiles)), None)
-
-
 async def upload_again_after_failure(call: StepCall[Step]) -> None:
     """The node may have lost a file or an image, and has no other source for it."""
-    upload = upload_of_hop(call)
+    upload = call.other_step_of_hop(UploadFiles)
     if upload and (last := call.past.attempt(call.planned)) and last.exit_code:
         await run_upload(upload)

@@ -14,7 +14,6 @@ from kubectl_upgrade.engine.health.leaving_workers import watch_health
 from kubectl_upgrade.engine.health.node_gate import require_nodes_recovered
 from kubectl_upgrade.engine.health.node_records import NodeRecords, is_changing_workers, load_records
 from kubectl_upgrade.engine.health.recovery import Key, Recovery
-from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.result.compare import record_comparison, snapshot_before
 from kubectl_upgrade.engine.result.downtime import follow_readiness
 from kubectl_upgrade.engine.result.undrained_pods import compare_undrained_pods
@@ -288,7 +287,7 @@ class _Comparison:
         done = run.history.undrained.keys() & run.history.targets_done
         health = self.health = await run.health.cluster(await ensure_baseline(run))
         await compare_undrained_pods(run, health, done)
-        shared_reads(run).remember(health, requested_at)
+        run.shared_reads.remember(health, requested_at)
         run.replicas.observe(health)
         watch_health(run, health)
         before = await ensure_baseline(run)

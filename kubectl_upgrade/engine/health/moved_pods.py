@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from math import inf
 
 from kubectl_upgrade.engine.health.node_records import is_changing_workers
-from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.workloads.health import Health, Replica, Workload
 from kubectl_upgrade.workloads.regressions.compare import Regression
@@ -39,7 +38,7 @@ class MovedPods:
 
     async def read(self, workloads: Collection[Workload]) -> Health | None:
         """The pods of these workloads. The first call gets a list that was requested after it."""
-        reads, clock = shared_reads(self.run), self.run.world.clock
+        reads, clock = self.run.shared_reads, self.run.world.clock
         if self._health is None:
             since = clock.monotonic()
             await self._let_others_join(workloads)
@@ -71,7 +70,7 @@ class MovedPods:
             # a controller that is behind works in the order of the evictions, which is that of the names
             last = max(lacking)
             count = len(health.live(last))
-            sample = await shared_reads(self.run).pods([last], now - min(count / _PODS_PER_SECOND, _LONGEST_PAUSE))
+            sample = await self.run.shared_reads.pods([last], now - min(count / _PODS_PER_SECOND, _LONGEST_PAUSE))
             return sample is not None and len(sample.live(last)) <= count
         unready = [
             pod
@@ -96,7 +95,7 @@ class MovedPods:
 
     async def _let_others_join(self, workloads: Collection[Workload]) -> None:
         """Workers that have started together end within seconds of each other, and can share a long list."""
-        reads, clock = shared_reads(self.run), self.run.world.clock
+        reads, clock = self.run.shared_reads, self.run.world.clock
         began = clock.monotonic()
         for _ in range(reads.share_seconds(workloads)):
             if not is_changing_workers(self.run) or all(reads.listed_at(workload) > began for workload in workloads):

@@ -18,7 +18,6 @@ from kubectl_upgrade.engine.health.kubelet_access import lost_kubelet_access
 from kubectl_upgrade.engine.health.moved_pods import MovedPods
 from kubectl_upgrade.engine.health.node_records import NodeRecords, is_changing_workers, remove_record
 from kubectl_upgrade.engine.health.recovery import Key, Recovery
-from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.result.undrained_pods import note_killed_pod
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.probe_hosts import probe_host
@@ -161,7 +160,7 @@ class _NodeComparison:
         if health is None:
             return []
         recorded = {workload: self.record.baseline.entries[workload] for workload in workloads}
-        health = await run.health.with_owners(health, recorded, read_owners=shared_reads(run).owners)
+        health = await run.health.with_owners(health, recorded, read_owners=run.shared_reads.owners)
         custom_owners = await self._custom_owners(workloads, health)
         health = replace(health, owners={**health.owners, **custom_owners})
         if run.health.readiness:
@@ -190,7 +189,7 @@ class _NodeComparison:
             if owner is None or pods_now >= pods_before:
                 continue
             if owner.generation is not None:  # the custom resource is readable
-                wanted = await shared_reads(self.run).other_owners.replicas_wanted(workload, owner, pods_before)
+                wanted = await self.run.shared_reads.other_owners.replicas_wanted(workload, owner, pods_before)
                 owners[workload] = Owner(replicas=max(wanted, pods_now))
             elif pods_now or waited < _RECREATE_SECONDS:  # an owner that still has other pods has not been deleted
                 owners[workload] = Owner(replicas=pods_before)
@@ -203,7 +202,7 @@ class _NodeComparison:
         """Find the owners of run-to-completion pods, such as Jobs, that want a running pod and have none."""
         if not owners:
             return []
-        reads = shared_reads(self.run)
+        reads = self.run.shared_reads
         by_namespace = await reads.unfinished_pods.fresh({owner.namespace for owner in owners})
         state = f"has not replaced its pod from {self.name}"
         problems = []
@@ -301,7 +300,7 @@ async def require_health_after_boot(call: StepCall[WaitMachine]) -> None:
     try:
         await recovery.wait(WaitLimit(seconds=first_wait, cap_seconds=first_wait))
     except StepError:
-        health = await run.api(lambda: shared_reads(run).pods(record.local))
+        health = await run.api(lambda: run.shared_reads.pods(record.local))
         if health and any(pod.unschedulable for workload in record.local for pod in health.tally(workload).unready):
             run.note(f"uncordoning {name} early, because its own pods may depend on pods that are pending until then")
             return

@@ -17,7 +17,6 @@ from kubectl_upgrade.engine.baseline import baseline_store
 from kubectl_upgrade.engine.health.excuses import scope_of
 from kubectl_upgrade.engine.health.kubelet_access import reached_kubelets
 from kubectl_upgrade.engine.health.node_records import NodeRecords, save_record
-from kubectl_upgrade.engine.health.shared_reads import shared_reads
 from kubectl_upgrade.engine.result.undrained_pods import record_undrained_pods
 from kubectl_upgrade.engine.resume.phase import Phase
 from kubectl_upgrade.engine.run_state.run import Run
@@ -71,9 +70,9 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
     replicated = [workload for workload in state.health.instances if not workload.is_per_node]
     health = await run.api(lambda: _pods_of(run, state, replicated)) or Health(instances={})
     stateful_sets = [workload for workload in replicated if workload.kind == STATEFUL_SET]
-    health = replace(health, owners=await run.api(lambda: shared_reads(run).owners(stateful_sets)))
+    health = replace(health, owners=await run.api(lambda: run.shared_reads.owners(stateful_sets)))
 
-    # The phase counts too, because early releases changed nodes without recording them.
+    # The phase counts too, because the annotation with the node's record may be missing.
     was_changed = phase > Phase.PREPARED or earlier_record is not None or name in records.touched
     has_earlier_failures = False if was_changed else _note_earlier_failures(run, state, health, replicated)
 
@@ -104,7 +103,7 @@ async def record_node(run: Run, stage_target: StageTarget, phase: Phase) -> None
 
 async def _pods_of(run: Run, state: NodeState, workloads: Collection[Workload]) -> Health | None:
     """Read all pods of these workloads. The node's gate has often just listed them, so a recent list is reused."""
-    reads, began = shared_reads(run), run.world.clock.monotonic()
+    reads, began = run.shared_reads, run.world.clock.monotonic()
     health = await reads.pods(workloads, since=began - reads.share_seconds(workloads))
     if health is None:
         return None
@@ -125,7 +124,7 @@ async def _custom_owners(run: Run, state: NodeState, workloads: Iterable[Workloa
     api_versions = state.api_versions() if custom else {}
     owners = {}
     for workload in custom:
-        read_owner = partial(shared_reads(run).other_owners.record, workload, api_versions.get(workload, ""))
+        read_owner = partial(run.shared_reads.other_owners.record, workload, api_versions.get(workload, ""))
         if owner := await run.api(read_owner):
             owners[workload] = owner
     return owners

@@ -41,7 +41,7 @@ async def do_step_while_next_stage_prepares(past: PastActions, planned: PlannedS
     """Like `do_step`. If the next stage prepares during this step, returns the seconds until both have ended."""
     run, began = past.run, past.run.world.clock.monotonic()
     # Nothing may overlap if an earlier apply has started a later action, because this node's etcd member may be down.
-    if planned is not run.state(NextStage).during or any(map(past.attempt, past.actions_after(planned))):
+    if planned is not run.state(NextStage).during or past.has_started_after(planned):
         return await do_step(past, planned)
 
     async def own_step() -> None:

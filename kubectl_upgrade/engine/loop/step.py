@@ -4,12 +4,10 @@ A `Handling` is a row of `step_table.py`. It adds functions that the engine call
 """
 
 from contextlib import AsyncExitStack
-from functools import partial
 from typing import Any
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall, run_step
 from kubectl_upgrade.engine.loop.step_table import Handling, handlings_of
-from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.remote.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.resume.past_actions import PastActions
 from kubectl_upgrade.planfile.plan import PlannedStep
@@ -43,5 +41,5 @@ async def _run_in_journal(call: StepCall[Step], handlings: tuple[Handling[Any], 
         return StepResult(call.recorded, call.already)
 
     saves_node_logs = not isinstance(call.target, WholeCluster) and all(row.diagnostics for row in handlings)
-    journal = StepJournal(call.run.world, call.run.history, call.run.watch, partial(FailureCauses.of, call.run))
+    journal = StepJournal.of(call.run)
     return await journal.run(call.id, call.step.TITLE, work, machine(call.node) if saves_node_logs else None)

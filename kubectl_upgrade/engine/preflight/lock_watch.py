@@ -3,13 +3,13 @@
 Their result holds unless another run has taken the lock, changed the cluster and ended in the meantime.
 """
 
-import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.retry import in_background
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.world import World
 
@@ -32,12 +32,8 @@ class LockWatch:
 
     async def during[T](self, world: World, checks: Awaitable[T]) -> T:
         """Keep reading the lock until the checks are done, and return their result."""
-        watching = asyncio.create_task(self._watch(world))
-        try:
+        async with in_background(self._watch(world)):
             return await checks
-        finally:
-            watching.cancel()
-            await asyncio.gather(watching, return_exceptions=True)
 
     async def _watch(self, world: World) -> None:
         with suppress(UpgradeError):

@@ -4,11 +4,19 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from kubectl_upgrade.engine.run_state.events import Note, StepSays, Watch
 from kubectl_upgrade.model.run.tagged_lines import Tag
+from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.text.formatting import visible
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 _LAST_LINES = 20
+
+
+def report_line(watch: Watch, step_id: StepId, line: str) -> None:
+    """Pass on a line of a step's output. A warning is shown even without --verbose."""
+    warning = Tag.WARNING.text(line)
+    watch(StepSays(step_id, line) if warning is None else Note(f"{step_id.target}: {warning}"))
 
 
 @dataclass(slots=True)

@@ -6,11 +6,12 @@ from dataclasses import dataclass, replace
 from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.run_state.events import Note, StepBegins, StepEnds, Watch
 from kubectl_upgrade.engine.run_state.history import History
+from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.names import RUNS_OUTPUT
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
-from kubectl_upgrade.world import Machine, World
+from kubectl_upgrade.world import Machine
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,16 +28,19 @@ class StepResult:
 class StepJournal:
     """Records the steps of one run."""
 
-    world: World
     history: History
     watch: Watch
-    causes: Callable[[], FailureCauses]
+    causes: FailureCauses
+
+    @staticmethod
+    def of(run: Run) -> StepJournal:
+        return StepJournal(run.history, run.watch, FailureCauses.of(run))
 
     async def run(
         self, step_id: StepId, title: str, work: Callable[[], Awaitable[StepResult]], node: Machine | None
     ) -> float:
         """Run a step, and return its duration. If it fails, its error is explained. `node` is where it runs."""
-        clock, record = self.world.clock, self.history.record
+        clock, record = self.history.clock, self.history.record
         self.watch(StepBegins(step_id, title))
         began = clock.monotonic()
         await record(journal_event.StepBegins(str(step_id)))
@@ -47,7 +51,7 @@ class StepJournal:
             output = None
             if isinstance(error, StepError):
                 output = await self._save_output(step_id, error)
-                await self.causes().explain(error, step_id, node)
+                await self.causes.explain(error, step_id, node)
             self.watch(StepEnds(step_id, "failed", seconds))
             await record(
                 journal_event.StepFailed(str(step_id), seconds=round(seconds, 3), message=str(error), output=output)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 
-from kubectl_upgrade.engine.run_state.retry import retry_ssh
+from kubectl_upgrade.engine.run_state.retry import in_background, retry_ssh
 from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.run.ended_work import DISPOSABLE_ACTIONS
@@ -40,16 +40,14 @@ async def forwarding_stop(
         await send(None)
 
     stop.listeners.append(asked.set)
-    task = asyncio.create_task(forward())
-    try:
-        yield
-    except asyncio.CancelledError:
-        await send(_LAST_REQUEST_SECONDS)
-        raise
-    finally:
-        stop.listeners.remove(asked.set)
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
+    async with in_background(forward()):
+        try:
+            yield
+        except asyncio.CancelledError:
+            await send(_LAST_REQUEST_SECONDS)
+            raise
+        finally:
+            stop.listeners.remove(asked.set)
 
 
 def is_running_trial(unit: UnitRecord) -> bool:

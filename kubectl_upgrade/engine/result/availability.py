@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from functools import partial
 
 from kubectl_upgrade.engine.run_state.events import ApiAsked, Note, Watch
+from kubectl_upgrade.engine.run_state.lock import new_lease
 from kubectl_upgrade.engine.run_state.measurements import DELAY_SECONDS, Kind
 from kubectl_upgrade.engine.run_state.retry import unanswered
 from kubectl_upgrade.engine.run_state.run import Run
@@ -253,12 +254,7 @@ async def _record_periodically(clock: Clock, probe: Probe, record: Callable[[], 
 
 async def _create_lease(run: Run) -> str:
     """The uid of the Lease that the probe writes, which is created if necessary. Empty if that fails."""
-    body = {
-        "apiVersion": "coordination.k8s.io/v1",
-        "kind": "Lease",
-        "metadata": {"name": PROBE_NAME, "namespace": "kube-system"},
-        "spec": {"holderIdentity": run.short_id},
-    }
+    body = new_lease(PROBE_NAME, metadata={}, spec={"holderIdentity": run.short_id})
 
     async def make() -> Json:
         try:

@@ -1,8 +1,7 @@
 """Watches for nodes that get DiskPressure during a run, and reports them. The health gate judges the effects."""
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import suppress
 
 from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.facts.nodes import read_disk_pressure
@@ -13,18 +12,8 @@ from kubectl_upgrade.model.run import journal_event
 _SHORTEST_PAUSE, _LONGEST_PAUSE, _SECONDS_PER_NODE = 10, 240, 0.5
 
 
-@asynccontextmanager
-async def watch_disk_pressure(run: Run) -> AsyncIterator[None]:
-    """Watch inside this block."""
-    watcher = asyncio.create_task(_watch(run))
-    try:
-        yield
-    finally:
-        watcher.cancel()
-        await asyncio.gather(watcher, return_exceptions=True)
-
-
-async def _watch(run: Run) -> None:
+async def watch_disk_pressure(run: Run) -> None:
+    """Watch until this is cancelled."""
     before: dict[str, bool] = {}
     while True:
         with suppress(UpgradeError):

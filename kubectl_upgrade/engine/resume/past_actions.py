@@ -45,6 +45,10 @@ class PastActions:
         following = takewhile(lambda other: other.step.NAME != planned.step.UNTIL, steps[steps.index(planned) + 1 :])
         return [other for other in following if self.action(other) is not None and not other.step.OPTIONAL]
 
+    def has_started_after(self, planned: PlannedStep) -> bool:
+        """Whether an earlier apply has started one of the `actions_after` this step."""
+        return any(map(self.attempt, self.actions_after(planned)))
+
     def has_acted(self, planned: PlannedStep) -> bool:
         """Whether the step's action has succeeded, according to the journal or to the node.
 

@@ -26,7 +26,7 @@ class Evidence:
     started: bool
     """the node has the run's label, or the journal or a unit shows that it has started the stage"""
     health_recorded: bool
-    """the Node has the record that is written after its gate. Early releases wrote none"""
+    """the Node has the record that is written after its gate"""
     step_in_turn: bool = False
     """a step has started that may not precede the gate"""
     cordoned: bool

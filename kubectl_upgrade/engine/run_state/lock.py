@@ -124,17 +124,18 @@ class Claim:
     def lease(self) -> Json:
         """The Lease. It has no renewTime, because the lock never expires."""
         annotations = self.annotations | self.campaign_annotation(None)
-        return {
-            "apiVersion": "coordination.k8s.io/v1",
-            "kind": "Lease",
-            "metadata": {"name": LOCK_NAME, "namespace": "kube-system", "annotations": annotations},
-            "spec": {"holderIdentity": self.who},
-        }
+        return new_lease(LOCK_NAME, {"annotations": annotations}, {"holderIdentity": self.who})
 
     def holds(self, held: Holder) -> bool:
         """Does exactly this claim hold the lock?"""
         mine = (self.fence.run, self.fence.epoch, hash_nonce(self.nonce))
         return (held.run, held.epoch, held.nonce_hash) == mine
+
+
+def new_lease(name: str, metadata: Json, spec: Json) -> Json:
+    """The manifest of a Lease in kube-system."""
+    metadata = {"name": name, "namespace": "kube-system", **metadata}
+    return {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec}
 
 
 def _last_apply_annotation(last_apply: LastApply | None) -> dict[str, str]:

@@ -1,7 +1,8 @@
 """Retries API and ssh calls that get no response, and polls conditions."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from contextlib import asynccontextmanager
 
 from kubectl_upgrade.model.awaited import Awaited
 from kubectl_upgrade.model.errors import (
@@ -140,6 +141,17 @@ async def retry_ssh[T](
                     lost(error)
                 tries.what = f"{expected}; last attempt: {error.message}" if expected else error.message
             await clock.sleep(2.0)
+
+
+@asynccontextmanager
+async def in_background(work: Coroutine[object, object, None]) -> AsyncIterator[None]:
+    """Do this work for as long as the block lasts. Its errors are ignored."""
+    task = asyncio.create_task(work)
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
 
 
 async def run_limited[T](do: Callable[[T], Awaitable[object]], items: Iterable[T], at_once: int = 32) -> None:

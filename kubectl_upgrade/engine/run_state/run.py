@@ -13,9 +13,10 @@ from kubectl_upgrade.engine.run_state.events import Estimate, Note, StepSays, St
 from kubectl_upgrade.engine.run_state.guarded_cluster import GuardedCluster
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
-from kubectl_upgrade.engine.run_state.node_list import SharedNodeList
 from kubectl_upgrade.engine.run_state.retry import API_PATIENCE_SECONDS, retry_api, until
+from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.model.cluster.local_volumes import Consent
+from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import LockedError, StoppedError, UpgradeError
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
@@ -26,6 +27,8 @@ from kubectl_upgrade.steps.targets import Target, machine
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.workloads.evictions.last_replicas import LastReplicas
 from kubectl_upgrade.workloads.read_health import HealthReader
+from kubectl_upgrade.workloads.shared_list import SharedList
+from kubectl_upgrade.workloads.shared_reads import SharedReads
 from kubectl_upgrade.world import Fence, Journal, Machine, World
 from kubectl_upgrade.world.state.backup_directory import BackupDirectory
 
@@ -161,7 +164,8 @@ class Run:
     control_plane_watch: ControlPlaneWatch = field(init=False)
     consent: Consent = field(init=False)
     replicas: LastReplicas = field(init=False)
-    node_list: SharedNodeList = field(init=False)
+    node_list: SharedList[tuple[NodeObject, ...]] = field(init=False)
+    shared_reads: SharedReads = field(init=False)
     pool_of: Mapping[str, str] = field(init=False)
     """uid of a worker → name of its pool"""
     _states: dict[type, Any] = field(default_factory=dict)
@@ -180,7 +184,8 @@ class Run:
         self.control_plane_watch = ControlPlaneWatch(self.world, self.history, control_planes, self.note)
         self.consent = self.plan.consent
         self.replicas = LastReplicas(self.health)
-        self.node_list = SharedNodeList(self.world)
+        self.node_list = SharedList(self.world.clock, lambda: read_nodes(self.world.cluster))
+        self.shared_reads = SharedReads(self.health)
         self.pool_of = {node.uid: pool.name for pool in self.plan.pools for node in pool.nodes}
 
     @property

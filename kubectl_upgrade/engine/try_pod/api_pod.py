@@ -4,13 +4,14 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from kubectl_upgrade.engine.run_state.run import Run
-from kubectl_upgrade.engine.try_pod.manifest import blocking_taints, pod_manifest
+from kubectl_upgrade.engine.try_pod.manifest import pod_manifest
 from kubectl_upgrade.engine.try_pod.scheduling import NoPodError, PodScheduling, UnschedulableError
 from kubectl_upgrade.facts.probe_hosts import probe_host
 from kubectl_upgrade.model.errors import UpgradeError
 from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.steps.targets import NodeTarget, machine
+from kubectl_upgrade.workloads.regressions.node_record import blocking_taints
 
 _LIFETIME_SECONDS = 300
 

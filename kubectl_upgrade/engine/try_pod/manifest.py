@@ -16,12 +16,6 @@ def pod_name(short_run_id: str, node: str, pulls_for: str = "") -> str:
     return f"{NAME_PREFIX}-{short_run_id}-{_short_hash(purpose)}"
 
 
-def blocking_taints(node: Json) -> list[Json]:
-    """The taints that keep the test pod off this Node unless they were there before the run."""
-    taints = node.get("spec", {}).get("taints") or ()
-    return [taint for taint in taints if taint["effect"] != "PreferNoSchedule" and taint["key"] not in HARMLESS_TAINTS]
-
-
 def taint_name(taint: Json) -> str:
     """As `kubectl taint` writes it, without the value."""
     return f"{taint['key']}:{taint['effect']}"

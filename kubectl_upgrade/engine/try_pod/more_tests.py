@@ -5,7 +5,6 @@ from contextlib import suppress
 from functools import partial
 
 from kubectl_upgrade.engine.handlers.step_call import StepCall
-from kubectl_upgrade.engine.remote.failure_causes import FailureCauses
 from kubectl_upgrade.engine.remote.fences import fence_node
 from kubectl_upgrade.engine.remote.step_journal import StepJournal, StepResult
 from kubectl_upgrade.engine.resume.past_actions import PastActions
@@ -72,9 +71,8 @@ async def take_baseline(run: Run, node: StageTarget) -> None:
     if str(node) not in run.history.targets_begun:
         # so that the end of the run removes the fence
         await run.history.record(journal_event.TargetBegins(str(node)))
-    journal = StepJournal(run.world, run.history, run.watch, partial(FailureCauses.of, run))
     try:
-        await journal.run(call.id, call.step.TITLE, work, None)
+        await StepJournal.of(run).run(call.id, call.step.TITLE, work, None)
     except (AccessError, StepError) as error:
         run.note(f"warning: could not run a test pod on {call.node.name}: {error.message}")
 

@@ -58,7 +58,7 @@ async def take_pull_baseline(drain: StepCall[Step]) -> None:
     run, name, subject = drain.run, drain.target.name, str(drain.stage_target)
     if not drain.stage_target.stage.steps_of(RebootStep) or subject in run.history.pulled_images:
         return
-    if any(drain.past.attempt(later) for later in drain.past.actions_after(drain.planned)):
+    if drain.past.has_started_after(drain.planned):
         return  # an earlier apply has begun to change the node
     baselines = run.state(_Baselines)
     if baselines.failed >= _MOST_FAILED_BASELINES and not run.history.pulled_images:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.engine.remote.actions import Attempt
 from kubectl_upgrade.engine.run_state.retry import retry_ssh
-from kubectl_upgrade.engine.try_pod.manifest import blocking_taints, pod_manifest, taint_id, taint_name
+from kubectl_upgrade.engine.try_pod.manifest import pod_manifest, taint_id, taint_name
 from kubectl_upgrade.engine.try_pod.pod_start import PodStart, read_start
 from kubectl_upgrade.engine.try_pod.scheduling import (
     BASELINE_SCHEDULING_SECONDS,
@@ -27,6 +27,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.steps.base import Action
 from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 from kubectl_upgrade.text.formatting import visible
+from kubectl_upgrade.workloads.regressions.node_record import blocking_taints
 from kubectl_upgrade.world import Json, Machine, Nodes
 
 # node/helper.sh accepts fewer than 100 arguments

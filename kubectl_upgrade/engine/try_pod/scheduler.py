@@ -55,7 +55,7 @@ async def require_scheduler(drain: StepCall[Step]) -> None:
     has_test_pods = any(stage.has(is_a(TakePodBaseline, RebootStep)) for hop in run.plan.hops for stage in hop.stages)
     if run.plan.waives(TakePodBaseline.NAME) or not has_test_pods:
         return
-    if any(drain.past.attempt(later) for later in drain.past.actions_after(drain.planned)):
+    if drain.past.has_started_after(drain.planned):
         return  # an earlier apply has begun to change the node, and finishing it may be what repairs the scheduler
     passed_before = tests.passed
     async with tests.one_at_a_time:

@@ -113,8 +113,8 @@ class Stages:
         if run.options.stop.reason:
             raise StoppedError(f"{step_id}: {run.options.stop.reason}", fix="run apply again to continue")
         # a repair stops components on purpose, so no node is asked for a broken link
-        causes = partial(FailureCauses, run.world, run.history, run.options.watch, {})
-        journal = StepJournal(run.world, run.history, run.options.watch, causes)
+        causes = FailureCauses(run.world, run.history, run.options.watch, machines={})
+        journal = StepJournal(run.history, run.options.watch, causes)
         try:
             await journal.run(step_id, STEPS[step_id.step].title, work, run.plan.nodes[step_id.target].machine)
         except UpgradeError as error:

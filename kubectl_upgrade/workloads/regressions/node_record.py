@@ -43,11 +43,7 @@ class NodeState:
 
     def taints(self) -> dict[str, str]:
         """The effect of each taint that keeps pods off the node."""
-        return blocking_taints(self.node)
-
-    def allocatable(self) -> dict[str, float]:
-        """The amount of each resource that the node offers to pods."""
-        return allocatable_of(self.node)
+        return {taint["key"]: taint["effect"] for taint in blocking_taints(self.node)}
 
     def required_resources(self) -> dict[str, float]:
         """How much of the node's allocatable resources its pods request."""
@@ -56,7 +52,8 @@ class NodeState:
         for container in (container for pod in pods for container in pod["spec"]["containers"]):
             for name, value in _amounts((container.get("resources") or {}).get("requests")):
                 requested[name] += value
-        return {name: min(value, requested[name]) for name, value in self.allocatable().items() if requested[name]}
+        allocatable = allocatable_of(self.node)
+        return {name: min(value, requested[name]) for name, value in allocatable.items() if requested[name]}
 
     def required_labels(self) -> dict[str, str]:
         """The node's labels that its pods select."""
@@ -111,7 +108,7 @@ class NodeRecord:
             if key not in self.taints:
                 is_new = f"is new on {state.name}"
                 yield Regression(workload=Workload(_TAINT, key), node=state.name, state=is_new, reason=effect)
-        allocatable = state.allocatable()
+        allocatable = allocatable_of(state.node)
         for name, required in self.resources.items():
             if allocatable.get(name, 0) < required:
                 yield Regression(
@@ -138,14 +135,10 @@ class NodeRecord:
         return {owner for owner in owners if owner.kind != "Pod" and owner not in self.local}
 
 
-def blocking_taints(node: Json) -> dict[str, str]:
-    """The effect of each taint that keeps pods off a Node."""
+def blocking_taints(node: Json) -> list[Json]:
+    """The taints that keep pods off a Node."""
     taints = node.get("spec", {}).get("taints") or ()
-    return {
-        taint["key"]: taint["effect"]
-        for taint in taints
-        if taint["effect"] != "PreferNoSchedule" and taint["key"] not in HARMLESS_TAINTS
-    }
+    return [taint for taint in taints if taint["effect"] != "PreferNoSchedule" and taint["key"] not in HARMLESS_TAINTS]
 
 
 def allocatable_of(node: Json) -> dict[str, float]:

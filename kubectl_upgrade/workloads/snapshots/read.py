@@ -313,7 +313,7 @@ def _node(raw: Json) -> _Node:
         created=created_at(raw),
         ready_since=transition_time(condition_of(raw, "Ready")),
         instances=instances,
-        taints=tuple(key for key in blocking_taints(raw) if not key.startswith(_CONDITION_TAINTS)),
+        taints=tuple(taint["key"] for taint in blocking_taints(raw) if not taint["key"].startswith(_CONDITION_TAINTS)),
         devices={name: amount for name, amount in amounts if name in devices and not _FOLLOWS_LOAD.search(name)},
     )
 

@@ -1,10 +1,8 @@
 """Shares API reads between the nodes in progress, so that their number does not multiply the API server's load."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
 from math import inf
 
-from kubectl_upgrade.engine.run_state.run import Run
 from kubectl_upgrade.workloads.health import Health, Owner, Workload
 from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners
@@ -69,15 +67,3 @@ class SharedReads:
 
     async def _list_unfinished(self, namespaces: Collection[str]) -> dict[str, Health | None]:
         return {name: await self._reader.unfinished_pods(name) for name in sorted(namespaces)}
-
-
-@dataclass(slots=True)
-class _State:
-    reads: SharedReads | None = None
-
-
-def shared_reads(run: Run) -> SharedReads:
-    """The same object for all nodes of an apply."""
-    state = run.state(_State)
-    state.reads = state.reads or SharedReads(run.health)
-    return state.reads
