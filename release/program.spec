@@ -6,11 +6,15 @@ from importlib.metadata import distribution, packages_distributions
 from pathlib import Path
 
 import kubernetes.client
+import pygments.lexers
 from PyInstaller.utils.hooks import collect_data_files, collect_submodules
 
 # The tool uses raw objects only, so the client's typed models and API groups are left out.
 clients = Path(kubernetes.client.__file__).parent
 typed = [f"kubernetes.client.{part}.{file.stem}" for part in ("api", "models") for file in (clients / part).glob("[!_]*.py")]
+# rich brings lexers for hundreds of languages, but the tool highlights no source code.
+lexers = [f"pygments.lexers.{file.stem}" for file in Path(pygments.lexers.__file__).parent.glob("[!_]*.py")]
+lexers += [f"pygments.lexers.{file.stem}" for file in Path(pygments.lexers.__file__).parent.glob("_*_builtins.py")]
 
 program = Analysis(
     ["program.py"],
@@ -19,7 +23,7 @@ program = Analysis(
     # Commands are imported by name, which PyInstaller does not see.
     hiddenimports=collect_submodules("kubectl_upgrade"),
     # The licence of readline is the GPL.
-    excludes=[*typed, "kubernetes.aio", "aiohttp", "curses", "readline", "setuptools", "sqlite3", "tkinter"],
+    excludes=[*typed, *lexers, "kubernetes.aio", "aiohttp", "curses", "readline", "setuptools", "sqlite3", "tkinter"],
     # `explain` reads the source of checks and steps.
     module_collection_mode={"kubectl_upgrade": "pyz+py"},
 )
