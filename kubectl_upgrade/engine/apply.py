@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from kubectl_upgrade.checks.drains.undrained import pod_readmission
-from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, result_of
+from kubectl_upgrade.engine.campaigns.campaign import error_for_finished_run, result_of
 from kubectl_upgrade.engine.campaigns.campaign_records import record_stop
 from kubectl_upgrade.engine.cleanup.abort import finish_ending
 from kubectl_upgrade.engine.cleanup.clean_up import announce_ending, clean_up, remove_marks_of_absent
@@ -27,6 +27,7 @@ from kubectl_upgrade.engine.result.availability import measure_availability
 from kubectl_upgrade.engine.result.disk_pressure import watch_disk_pressure
 from kubectl_upgrade.engine.result.downtime import look_at_outages
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.published_progress import publish_progress
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, in_background

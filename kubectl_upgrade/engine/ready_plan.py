@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
-from kubectl_upgrade.engine.campaigns.campaign import Campaign, error_for_finished_run, find_campaign_run, result_of
+from kubectl_upgrade.engine.campaigns.campaign import error_for_finished_run, find_campaign_run, result_of
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
 from kubectl_upgrade.engine.preflight.lock_watch import LockWatch
 from kubectl_upgrade.engine.preflight.own_pod import require_client_outside
@@ -14,6 +14,7 @@ from kubectl_upgrade.engine.remote.ended_elsewhere import Remains, close_ended_r
 from kubectl_upgrade.engine.remote.fences import all_fenced, run_records
 from kubectl_upgrade.engine.remote.reboots import wait_for_rebooting
 from kubectl_upgrade.engine.run_state import lock
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.retry import PREFLIGHT_RETRY_SECONDS, retry_api, unanswered
 from kubectl_upgrade.model.errors import ApiError, LockedError, PlanError, PreflightError, UsageError

@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.operations.wave_state import ClusterState
 
 # These runs may have left a node drained, so they continue even after too many failures. An outage may be over.

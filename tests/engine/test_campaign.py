@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from kubectl_upgrade.engine.apply import execute, preflight
-from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import StepError, UpgradeError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, RESULTS_NAME, RESULTS_PATH

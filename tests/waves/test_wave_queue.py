@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime
 
-from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply
 from kubectl_upgrade.operations.wave_state import ClusterState
 

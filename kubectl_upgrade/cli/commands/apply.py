@@ -124,7 +124,7 @@ def apply(
 
     For a directory, each plan runs on the context that its file is named after.
     """
-    from kubectl_upgrade.engine.campaigns.campaign import Campaign
+    from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 
     with run_hook_on_exit(file, connection) as outcome:
         flags = ApplyFlags(

@@ -11,7 +11,7 @@ from kubectl_upgrade.cli.terminal.output import ProgressForm
 from kubectl_upgrade.model.errors import UsageError
 
 if TYPE_CHECKING:
-    from kubectl_upgrade.engine.campaigns.campaign import Campaign
+    from kubectl_upgrade.engine.run_state.campaign_state import Campaign
     from kubectl_upgrade.engine.run_state.run import Limits
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.world.state.backup_directory import BackupDirectory

@@ -27,7 +27,7 @@ from kubectl_upgrade.cli.waves.one_cluster import Work, run_cluster, unless_in_c
 from kubectl_upgrade.cli.waves.runner import Runner, write_line
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
-from kubectl_upgrade.engine.campaigns.campaign import Campaign
+from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.model.errors import (
     OutageError,
     PlanError,

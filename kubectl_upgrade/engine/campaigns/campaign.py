@@ -27,15 +27,6 @@ from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world import World
 
-__all__ = [
-    "Campaign",
-    "ClusterState",
-    "error_for_finished_run",
-    "find_campaign_run",
-    "read_campaign_state",
-    "result_of",
-]
-
 # how long the only API server may be down while an action of a killed client replaces it
 _RESTART_SECONDS = 600
 

@@ -113,14 +113,9 @@ def _has_succeeded(host: HostFacts, stem: str) -> bool:
     return last is not None and (last.state, last.exit_code) == ("exited", 0)
 
 
-def _undo_id(target: NodeTarget, action: str) -> StepId:
-    """The id of an action that an abort runs."""
-    return StepId("abort", "abort", target.name, action)
-
-
 def undo_runner(run: Run, target: NodeTarget, host: HostFacts, action: str) -> ActionRunner:
     """Prepare to run the action. `host` has the fact `run`, by which a repeated abort finds its earlier attempt."""
-    step_id = _undo_id(target, action)
+    step_id = StepId("abort", "abort", target.name, action)
     return ActionRunner(
         nodes=run.world.nodes,
         clock=run.world.clock,

@@ -9,6 +9,7 @@ import msgspec
 from kubectl_upgrade.engine.baseline import baseline_store
 from kubectl_upgrade.engine.run_state.retry import run_limited
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.engine.run_state.stored_json import decode_json
 from kubectl_upgrade.model.errors import ConflictError, NotFoundError
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.text.formatting import visible
@@ -68,9 +69,8 @@ def _encoded(run: Run, record: NodeRecord) -> str:
 
 def _decoded(run: Run, text: str) -> NodeRecord | None:
     """None if the text is not a record of this run. A kubelet can write its Node's annotations, so it is untrusted."""
-    try:
-        stored = msgspec.json.decode(text, type=_Stored)
-    except msgspec.MsgspecError:
+    stored = decode_json(text, _Stored)
+    if stored is None:
         return None
     baseline = baseline_store.decode_baseline(stored.baseline)
     if baseline is None or stored.run != run.short_id:

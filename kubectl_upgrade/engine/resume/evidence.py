@@ -13,6 +13,7 @@ from kubectl_upgrade.engine.remote.fences import run_record
 from kubectl_upgrade.engine.resume.phase import Evidence, Phase, phase_of
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.run import Run
+from kubectl_upgrade.engine.run_state.stored_json import decode_json
 from kubectl_upgrade.facts.nodes import read_node
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import HostFacts
@@ -198,8 +199,5 @@ def _keeps_in_service(step: type[Step]) -> bool:
 
 
 def _recorded_subject(node: NodeObject, short_run_id: str) -> str:
-    try:
-        header = msgspec.json.decode(node.annotations.get(RECORD_ANNOTATION, ""), type=_RecordHeader)
-    except msgspec.MsgspecError:
-        return ""
-    return header.subject if header.run == short_run_id else ""
+    header = decode_json(node.annotations.get(RECORD_ANNOTATION, ""), _RecordHeader)
+    return header.subject if header is not None and header.run == short_run_id else ""

@@ -8,6 +8,7 @@ from typing import Literal
 
 import msgspec
 
+from kubectl_upgrade.engine.run_state.stored_json import decode_json
 from kubectl_upgrade.model.errors import StepError, StoppedError, UpgradeError, UsageError
 from kubectl_upgrade.world import Fence
 
@@ -94,9 +95,8 @@ class CampaignState:
         """Parse the annotation. It is untrusted, and operators copy the name and the approval into commands, so an
         invalid one counts as no campaign.
         """
-        try:
-            state = msgspec.json.decode(text, type=CampaignState)
-        except msgspec.DecodeError:
+        state = decode_json(text, CampaignState)
+        if state is None:
             return None
         valid = NAME.fullmatch(state.name) and (not state.needs_approval or _APPROVAL.fullmatch(state.approval))
         return state if valid else None

@@ -6,9 +6,8 @@ from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 from typing import Literal
 
-import msgspec
-
 from kubectl_upgrade.advice.apply_command import ApplyCommand
+from kubectl_upgrade.engine.run_state.stored_json import decode_json
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError, WindowClosedError
 
 _REASON_LENGTH = 300
@@ -49,9 +48,8 @@ class LastApply:
     @staticmethod
     def decode(text: str) -> LastApply | None:
         """None if the text is missing or invalid. Operators copy its values into commands."""
-        try:
-            last = msgspec.json.decode(text, type=LastApply)
-        except msgspec.DecodeError:
+        last = decode_json(text, LastApply)
+        if last is None:
             return None
         values = filter(None, (last.command.digest, last.command.pause_after, *last.command.only))
         return last if all(map(_VALUE.fullmatch, values)) else None

@@ -11,6 +11,7 @@ from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.advice.continuing import commands_to_continue, where_the_plan_is
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign, CampaignState
 from kubectl_upgrade.engine.run_state.last_apply import LastApply
+from kubectl_upgrade.engine.run_state.stored_json import decode_json
 from kubectl_upgrade.model.errors import ConflictError, LockedError, NotFoundError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, LOCK_NAME, LOCK_PATH
 from kubectl_upgrade.world import Cluster, Fence, Json
@@ -41,13 +42,6 @@ class Progress:
 
     def encode(self) -> str:
         return msgspec.json.encode(self).decode()
-
-    @staticmethod
-    def decode(text: str) -> Progress | None:
-        try:
-            return msgspec.json.decode(text, type=Progress)
-        except msgspec.DecodeError:
-            return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -338,5 +332,5 @@ def _parse_holder(lease: Json) -> Holder:
         ending=annotations.get(_ENDING, ""),
         campaign=CampaignState.decode(annotations.get(_CAMPAIGN, "")),
         last_apply=last_apply.for_lock() if last_apply else None,
-        progress=Progress.decode(annotations.get(_PROGRESS, "")),
+        progress=decode_json(annotations.get(_PROGRESS, ""), Progress),
     )
