@@ -169,7 +169,7 @@ class Settings:
         self._path = path
         self._file: dict[str, str] = {}
         with suppress(UsageError) if lenient else nullcontext():
-            self._file = dict(_entries(path)) if os.path.exists(path) else {}  # noqa: PTH110 - Path.exists can raise
+            self._file = dict(_entries(path)) if path.exists() else {}
         if not lenient:
             _warn_of_variables()
 

@@ -47,7 +47,7 @@ class TargetInProgress:
 class Api:
     """Results of the availability probe."""
 
-    requests: Counter[str] = field(default_factory=Counter)
+    requests: int = 0
     failed: int = 0
     silent_by_kind: dict[str, float] = field(default_factory=dict)
     """seconds since the last answer; 0 if the last request was answered"""
@@ -162,7 +162,7 @@ class ProgressTracker:
         self._after = sum(self._estimate.stage(stage, targets) for _, stage, targets in self._stages[self.number :])
 
     def _asked(self, event: ApiAsked) -> None:
-        self.api.requests[event.kind] += 1
+        self.api.requests += 1
         self.api.failed += not event.answered
         self.api.silent_by_kind[event.kind] = 0.0 if event.answered else event.silent
         self.api.longest = max(self.api.longest, event.silent)

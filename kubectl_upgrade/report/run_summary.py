@@ -39,11 +39,6 @@ def format_time(at: datetime | None) -> str:
     return f"{at:%H:%M:%S}" if at is not None else ""
 
 
-def format_date_time(at: datetime) -> str:
-    """Date and time in UTC."""
-    return f"{at:%Y-%m-%d %H:%M} UTC"
-
-
 def working_seconds(report: RunReport, began: datetime, ended: datetime) -> float:
     """Seconds between two times, without the time between applies."""
     parts = ((max(began, apply.began), min(ended, apply.ended)) for apply in report.applies)
@@ -53,7 +48,7 @@ def working_seconds(report: RunReport, began: datetime, ended: datetime) -> floa
 def describe_start(apply: Apply) -> str:
     """When an apply began, who started it, and with which version of the tool."""
     who = f" by {apply.who}" if apply.who else ""
-    return format_date_time(apply.began) + who + (f" with upgrade-cp {apply.tool}" if apply.tool else "")
+    return f"{apply.began:%Y-%m-%d %H:%M} UTC{who}" + (f" with upgrade-cp {apply.tool}" if apply.tool else "")
 
 
 def headline(report: RunReport) -> str:

@@ -1,6 +1,5 @@
 """How long each target of a run has spent on each kind of work."""
 
-from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
@@ -63,8 +62,3 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
         else:
             node.rest += seconds
     return times
-
-
-def time_rows(times: Mapping[str, NodeTimes], names: Iterable[str]) -> list[tuple[str, ...]]:
-    """The cells of TIME_COLUMNS for these targets."""
-    return [(name, *times[name].cells) for name in names]

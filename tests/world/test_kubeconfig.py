@@ -84,14 +84,14 @@ def test_kubeconfig_is_found_as_kubectl_finds_it(api: Api, tmp_path: Path, monke
 def test_an_invalid_kubeconfig_is_reported(tmp_path: Path, text: str, message: str) -> None:
     path = tmp_path / "config"
     path.write_text(text)
-    with asking(KubernetesOptions(kubeconfig=str(path))) as ask, pytest.raises(AccessError) as caught:
+    with pytest.raises(AccessError) as caught, asking(KubernetesOptions(kubeconfig=str(path))) as ask:
         ask(lambda cluster: cluster.get(NODE))
     assert str(path) in caught.value.message
     assert message in caught.value.message
 
 
 def test_a_missing_kubeconfig_is_reported(tmp_path: Path) -> None:
-    with asking(KubernetesOptions(kubeconfig=f"{tmp_path}/x")) as ask, pytest.raises(AccessError, match="no such file"):
+    with pytest.raises(AccessError, match="no such file"), asking(KubernetesOptions(kubeconfig=f"{tmp_path}/x")) as ask:
         ask(lambda cluster: cluster.get(NODE))
 
 

@@ -149,7 +149,7 @@ def who() -> str:
     """The user and the machine, as the lock names them."""
     try:
         user = getpass.getuser()
-    except KeyError, OSError:  # in a container, the uid may have no passwd entry
+    except OSError:  # in a container, the uid may have no passwd entry
         user = f"uid-{os.getuid()}"
     return f"{user}@{socket.gethostname()}"
 

@@ -30,7 +30,7 @@ STDIN = Path("-")
 
 def is_wave(path: Path) -> bool:
     """Does the argument name a directory of plans?"""
-    return path != STDIN and os.path.isdir(path)  # noqa: PTH112 - Path.is_dir raises PermissionError
+    return path != STDIN and path.is_dir()
 
 
 def load_plan(path: Path) -> Plan:
@@ -88,8 +88,13 @@ def plan_bytes(path: Path, *, may_be_policy: bool = False) -> bytes:
     return data
 
 
-def require_directory(file: Path) -> None:
-    """Raise UsageError if no plan can be written to this file. Commands call it before their slow checks."""
+def output_file(file: Path | None) -> Path | None:
+    """The value of -o, or None for stdout. Raises UsageError if no plan can be written to this file.
+
+    Commands call it before their slow checks.
+    """
+    if file is None or file == STDIN:
+        return None
     if file.name in {"yaml", "json"} and file.parent == Path():
         raise UsageError(
             f"-o {file}: -o names the plan's file", fix=f"use -o p.yaml, or -o ./{file} if that is the name"
@@ -104,6 +109,7 @@ def require_directory(file: Path) -> None:
             f"-o {file}: this file is an upgrade policy, and the plan would overwrite it",
             fix="write the plan to another file, such as -o p.yaml; `plan -f` reads a policy",
         )
+    return file
 
 
 def _is_policy(file: Path) -> bool:
@@ -114,14 +120,6 @@ def _is_policy(file: Path) -> bool:
         return is_policy(read_limited(file))
     except OSError:
         return False
-
-
-def output_file(file: Path | None) -> Path | None:
-    """The value of -o, or None for stdout. Raises UsageError like `require_directory`."""
-    if file is None or file == STDIN:
-        return None
-    require_directory(file)
-    return file
 
 
 def write_text(text: str, file: Path | None) -> None:

@@ -192,7 +192,7 @@ class LiveProgress:
         if api.silent:
             return _cut(f"API   unavailable for {duration(api.silent)}", "bold red")
         longest = f", longest gap {api.longest:.1f} s" if api.failed else ""
-        return _cut(f"API   available; {sum(api.requests.values())} requests, {api.failed} failed{longest}")
+        return _cut(f"API   available; {api.requests} requests, {api.failed} failed{longest}")
 
 
 def _rough(seconds: float) -> str:

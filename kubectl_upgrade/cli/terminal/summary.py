@@ -144,10 +144,11 @@ def _not_touched(plan: Plan, neighbours: UnmanagedAddOns | None) -> Iterator[str
 
 def time_lines(times: dict[str, NodeTimes], columns: int) -> Iterator[str]:
     """A table of the slowest targets and their times, for a terminal with so many columns; 0 for no limit."""
-    from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE, time_rows
+    from kubectl_upgrade.report.times import TIME_COLUMNS, TIMES_TITLE
 
     slowest = sorted(times, key=lambda name: times[name].total, reverse=True)[:_LISTED_NODES]
-    rows = (tuple(map(str.upper, TIME_COLUMNS)), *time_rows(times, sorted(slowest, key=natural_sort_key)))
+    rows = [tuple(map(str.upper, TIME_COLUMNS))]
+    rows += [(name, *times[name].cells) for name in sorted(slowest, key=natural_sort_key)]
     yield f"\n{TIMES_TITLE}:"
     yield from table_lines([(name, *(cell.rjust(_CELL) for cell in cells)) for name, *cells in rows], columns)
     if len(times) > _LISTED_NODES:

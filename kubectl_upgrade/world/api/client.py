@@ -63,7 +63,7 @@ class KubernetesCluster(Cluster):
         self._options = options
         self._pool = ThreadPoolExecutor(options.connections, "kubernetes")
         self._lock = Lock()
-        self._credentials = credentials
+        self._credentials = credentials or Credentials(read(options))
         self._client: tuple[Any, bytes] | None = None
         self._accepted = False
         """has the server accepted our credentials before?"""
@@ -142,8 +142,7 @@ class KubernetesCluster(Cluster):
 
     async def close(self) -> None:
         self._pool.shutdown(wait=False, cancel_futures=True)
-        if self._credentials is not None:
-            self._credentials.close()
+        self._credentials.close()
         if self._client is not None:
             self._client[0].close()
 
@@ -184,7 +183,7 @@ class KubernetesCluster(Cluster):
             if reply.status != HTTPStatus.TOO_MANY_REQUESTS or not 0 < reply.retry_after <= _LONGEST_RETRY_AFTER:
                 break
             with track_wait(
-                f"{self._login().kubeconfig.url} is overloaded and asked us to retry later", reply.retry_after
+                f"{self._credentials.kubeconfig.url} is overloaded and asked us to retry later", reply.retry_after
             ):
                 await asyncio.sleep(reply.retry_after)
             reply = await ask()
@@ -194,7 +193,7 @@ class KubernetesCluster(Cluster):
 
     def _ask(self, method: str, url: str, body: Json | None, content_type: str, parse: _Parse | None) -> Reply:
         reply = self._send(method, url, body, content_type, parse)
-        if reply.status == HTTPStatus.UNAUTHORIZED and self._login().refused(reply.sent):
+        if reply.status == HTTPStatus.UNAUTHORIZED and self._credentials.refused(reply.sent):
             reply = self._send(method, url, body, content_type, parse)
         if reply.status == HTTPStatus.UNAUTHORIZED:
             return reply._replace(starting=self._accepted)
@@ -211,7 +210,7 @@ class KubernetesCluster(Cluster):
 
     def _send(self, method: str, url: str, body: Json | None, content_type: str, parse: _Parse | None = None) -> Reply:
         """Send one request. `parse` reads the body of a successful answer; without it, the reply has the bytes."""
-        credentials = self._login()
+        credentials = self._credentials
         credential = credentials.current()
         headers = urllib3.HTTPHeaderDict(
             {"Accept": "application/json", "User-Agent": f"kubectl-upgrade_cp/{__version__}"}
@@ -243,15 +242,9 @@ class KubernetesCluster(Cluster):
             _LOG.info("%s %s%s: %s", method, host, url, failure.message)
             raise failure from error
 
-    def _login(self) -> Credentials:
-        with self._lock:
-            if self._credentials is None:
-                self._credentials = Credentials(read(self._options))
-            return self._credentials
-
     def _client_for(self, credential: Credential) -> Any:
         """The client with this certificate; a new one when the certificate was renewed."""
-        kubeconfig = self._login().kubeconfig
+        kubeconfig = self._credentials.kubeconfig
         with self._lock:
             if self._client is None or self._client[1] != credential.certificate:
                 try:

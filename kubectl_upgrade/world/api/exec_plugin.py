@@ -41,6 +41,8 @@ class ExecPlugin:
 
     def __init__(self, plugin: Entry, server: Entry, limit_seconds: float = 300, kuberc: str = "") -> None:
         self._plugin = plugin
+        self._command = str(plugin.get("command", ""))
+        self._version = str(plugin.get("apiVersion", ""))
         self._server = server
         self._limit_seconds = limit_seconds
         self._kuberc = kuberc
@@ -75,14 +77,6 @@ class ExecPlugin:
         if self._running is not None and self._running.poll() is None:
             self._running.kill()
             self._running.wait()
-
-    @property
-    def _command(self) -> str:
-        return str(self._plugin.get("command", ""))
-
-    @property
-    def _version(self) -> str:
-        return str(self._plugin.get("apiVersion", ""))
 
     def _interactive(self) -> bool:
         if self._version not in {f"{_GROUP}/v1", f"{_GROUP}/v1beta1"}:

@@ -82,7 +82,7 @@ class Ssh:
         `usual_seconds` is how long a healthy node takes. Raises NodeUnreachableError if ssh or sudo fails or the call
         times out; the command on the node then keeps running. Raises AccessError if the shell's exit code is not 0.
         """
-        text = " ".join(_word(word) for word in words)
+        text = _joined(words)
         what = f"{doing} on {machine.name} ({machine.address})"
         with track_wait(what, limit_seconds, usual_seconds=usual_seconds, routine=True):
             request = partial(self._ask_session, machine, lambda session: session.ask(text, program, limit_seconds))
@@ -92,7 +92,7 @@ class Ssh:
         self, machine: Machine, doing: str, words: list[str], take: Callable[[BinaryIO], None], limit_seconds: float
     ) -> Answer:
         """Like `call`, but `take` reads the output to its end, in a thread. The output may have any size."""
-        text = " ".join(_word(word) for word in words)
+        text = _joined(words)
         request = partial(self._stream, machine, text, lambda session: session.stream(take, limit_seconds))
         return await self._as_root(machine, doing, request, limit_seconds)
 
@@ -100,7 +100,7 @@ class Ssh:
         self, machine: Machine, doing: str, words: list[str], read: Callable[[], Iterator[bytes]], stall_seconds: float
     ) -> Answer:
         """Like `call`, but `read` provides the input, in a thread and once for each attempt. It may have any size."""
-        text = " ".join(_word(word) for word in words)
+        text = _joined(words)
         request = partial(self._stream, machine, text, lambda session: session.feed(read(), stall_seconds))
         with track_wait(f"{doing} to {machine.name}", None, routine=True):
             return await self._as_root(machine, doing, request, stall_seconds)
@@ -155,9 +155,8 @@ class Ssh:
         for pause in _PAUSES:
             async with self._handshakes:
                 opened = await self._run(machine, self._open_master)
-                if is_refused_handshake(
-                    opened
-                ):  # a master hides the errors of the jump host's ssh, so retry without one
+                # a master hides the errors of the jump host's ssh, so retry without one
+                if is_refused_handshake(opened):
                     opened = await self._run(machine, lambda destination: self._open_master(destination, "-S", "none"))
                     if opened.exit_code == 0:
                         continue
@@ -316,7 +315,8 @@ def _unblock_signals() -> None:
     signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM, signal.SIGHUP})
 
 
-def _word(word: str) -> str:
-    if not _WORD.fullmatch(word):
-        raise ValueError(f"{word!r} may not be part of a remote command")
-    return word
+def _joined(words: list[str]) -> str:
+    for word in words:
+        if not _WORD.fullmatch(word):
+            raise ValueError(f"{word!r} may not be part of a remote command")
+    return " ".join(words)

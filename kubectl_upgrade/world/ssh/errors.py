@@ -97,8 +97,7 @@ def require_success(machine: Machine, doing: str, answer: Answer, limit_seconds:
         raise no_answer(machine, doing, "before the session ended", answer.stderr)
     if answer.full:
         raise AccessError(
-            f"{doing} on {machine.name} ({machine.address}): it sent more than {LONGEST_ANSWER >> 20} MiB, which our "
-            "scripts never do",
+            f"{_on(machine, doing)}: it sent more than {LONGEST_ANSWER >> 20} MiB, which our scripts never do",
             f"check whether a login script prints endlessly, or a machine other than {machine.name} has this address",
         )
     if answer.exit_code == SSH_FAILED:
@@ -115,7 +114,7 @@ def require_success(machine: Machine, doing: str, answer: Answer, limit_seconds:
             fix = f"on {machine.name}, check that only root has written there, then run `chown root {exposed[1]}` and "
             fix += f"`chmod 0700 {exposed[1]}`"
         raise AccessError(
-            f"{doing} on {machine.name} ({machine.address}): exit {answer.exit_code}; output: {last_lines(output)}",
+            f"{_on(machine, doing)}: exit {answer.exit_code}; output: {last_lines(output)}",
             fix,
         )
 
@@ -150,7 +149,7 @@ def _on(machine: Machine, doing: str) -> str:
 def systemd_silent(machine: Machine, doing: str, stderr: str) -> NodeUnreachableError:
     """The error for a node that is reachable over ssh, but whose systemd does not respond."""
     return NodeUnreachableError(
-        f"{doing} on {machine.name} ({machine.address}): its systemd does not respond; stderr: {last_lines(stderr)}",
+        f"{_on(machine, doing)}: its systemd does not respond; stderr: {last_lines(stderr)}",
         "the node may be shutting down; check systemctl status on it, then run the command again",
     )
 
@@ -192,7 +191,7 @@ def password_rejected(machine: Machine, doing: str, *, accepted_before: bool) ->
 def no_answer(machine: Machine, doing: str, when: str, stderr: str) -> NodeUnreachableError:
     """The error for a call that ended without a response. Whatever it started on the node keeps running."""
     return NodeUnreachableError(
-        f"{doing} on {machine.name} ({machine.address}): no response {when}; ssh: {last_lines(stderr)}",
+        f"{_on(machine, doing)}: no response {when}; ssh: {last_lines(stderr)}",
         "any action on the node keeps running; check that the node is up, then run the command again",
     )
 

@@ -1,7 +1,6 @@
 """The options of every ssh call, and a configuration file that also applies to jump hosts."""
 
 import os
-import stat
 import tempfile
 from dataclasses import dataclass
 from functools import cache
@@ -14,11 +13,11 @@ from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login import kept_host_keys
 from kubectl_upgrade.world.login.destination import HOST, destination_of
 from kubectl_upgrade.world.login.effective_config import effective_config
+from kubectl_upgrade.world.ownership import is_ours
 
 # The path of a socket has at most 104 bytes on macOS and 108 on Linux, with the null byte at its end. ssh adds `/%C`
 # (40 hexadecimal digits) and, while it creates the socket, a suffix of 17 bytes.
 _LONGEST_DIRECTORY = 104 - 1 - 1 - 40 - 17
-_OTHERS_MAY_WRITE = stat.S_IWGRP | stat.S_IWOTH
 _LOGIN_KEYWORDS = ("hostname", "port", "user", "identityfile", "proxyjump", "proxycommand", "hostkeyalias")
 _UNLISTED_HOST = "unlisted.invalid"
 
@@ -156,6 +155,6 @@ def _included(config: Path) -> str:
     except OSError as error:
         raise AccessError(f"reading the ssh configuration {config}: {error.strerror}", "choose another file") from error
     plain = not set(str(config)) & set("*?[]\\\"'#%$ ")
-    if plain and metadata.st_uid in {0, os.getuid()} and not metadata.st_mode & _OTHERS_MAY_WRITE:
+    if plain and is_ours(metadata):
         return f"Include {config}\n"
     return text

@@ -35,6 +35,10 @@ class StoredRun:
         """Its whole journal, oldest first. For thousands of nodes, that takes a lot of memory."""
         return read_entries(self.folder / _JOURNAL)
 
+    @cached_property
+    def _begins(self) -> journal_event.RunBegins | None:
+        return last_event(self.outline, journal_event.RunBegins)
+
     @property
     def last(self) -> str:
         """The time of the last journal entry (ISO 8601, UTC); empty without entries."""
@@ -43,28 +47,24 @@ class StoredRun:
     @property
     def cluster(self) -> str:
         """The cluster's name, or its uid if the journal does not have the name."""
-        begins = last_event(self.outline, journal_event.RunBegins)
-        if begins is None or begins.cluster is None:
+        if self._begins is None or self._begins.cluster is None:
             return self.cluster_uid
-        return begins.cluster
+        return self._begins.cluster
 
     @property
     def to(self) -> str:
         """The target version; empty when the run was interrupted before it began."""
-        begins = last_event(self.outline, journal_event.RunBegins)
-        return begins.to if begins else ""
+        return self._begins.to if self._begins else ""
 
     @property
     def plan(self) -> str:
         """The digest of the run's first plan; empty when the run was interrupted before it began."""
-        begins = last_event(self.outline, journal_event.RunBegins)
-        return begins.subject if begins else ""
+        return self._begins.subject if self._begins else ""
 
     @property
     def plan_text(self) -> str:
         """The text of that plan; empty when the run was interrupted before it began."""
-        begins = last_event(self.outline, journal_event.RunBegins)
-        return begins.plan if begins else ""
+        return self._begins.plan if self._begins else ""
 
     @property
     def state(self) -> str:
