@@ -15,7 +15,6 @@ from kubectl_upgrade.simulation.interfaces import Landed, MachineControllers, Po
 from kubectl_upgrade.simulation.node import ActionRecord, Node
 from kubectl_upgrade.simulation.releases import NEWEST_PATCH
 from kubectl_upgrade.simulation.resources import objects
-from kubectl_upgrade.simulation.resources.admission import Admission
 from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, NODES, PODS
 from kubectl_upgrade.simulation.resources.store import Store
 from kubectl_upgrade.simulation.state import Folder
@@ -42,7 +41,6 @@ class ModelCluster:
         self.nodes: dict[str, Node] = {}
         self.control_planes: list[Node] = []
         self.store = Store(seed)
-        self.admission = Admission(self.store)
         self.faults = Faults(seed)
         self.folder = Folder(seed)
         """the operator's state directory"""
@@ -58,8 +56,8 @@ class ModelCluster:
         self.api_cut_until = 0.0
         self.denied: set[str] = set()
         """permissions that the operator lacks, such as `create pods/eviction`"""
-        self.unserved: tuple[str, ...] = ()
-        """prefixes of the paths of APIs that are not enabled"""
+        self.interceptors: list[Callable[[str, str], None]] = []
+        """they get the verb and the path of each API request, and may refuse it with an ApiError, as a webhook does"""
         self.external_etcd_up = True
         self.external_etcd_authenticates = False
         """the state of an etcd that kubeadm does not manage"""
@@ -192,6 +190,11 @@ class ModelCluster:
         serving = self.serving()
         self._asked += 1
         return serving[self._asked % len(serving)] if serving else None
+
+    def intercept(self, call: str, path: str) -> None:
+        """Pass an API request to the interceptors."""
+        for interceptor in self.interceptors:
+            interceptor(call, path)
 
     def raft_index(self) -> int:
         """Etcd's raft index. It grows all the time, by leases, events and the API's clients."""

@@ -7,9 +7,9 @@ import pytest
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import CONTROL_PLANES
 from tests.support import golden
+from tests.support.admission import Webhook, register_webhook
 from tests.support.drains import add_budget, add_workload
 from tests.support.machine_deployments import (
     START,
@@ -108,7 +108,7 @@ async def test_drain_limits_and_skipped_drains_are_announced():
 async def test_the_version_patch_is_sent_as_a_dry_run(does, text, result):
     model = cluster(pool(), capi(topology=True), TOPOLOGY)
     kinds = frozenset({"MachineDeployment", "Cluster"})
-    model.admission.add(Webhook(name="machines.example", kinds=kinds, does=does, text=text))
+    register_webhook(model, Webhook(name="machines.example", kinds=kinds, does=does, text=text))
     plan = await Operator(model).plan(TO)
     golden.check(reported(plan, result, "machine-rollouts"), "kube-system/pool1", "prod/prod", TO)
     assert model.landed == []
@@ -119,7 +119,7 @@ async def test_apply_repeats_the_dry_run_unless_the_rollout_was_removed_from_the
     model = cluster(pool())
     operator = Operator(model)
     plan = await operator.plan(TO)
-    model.admission.add(Webhook(name="machines.example", kinds=frozenset({"MachineDeployment"})))
+    register_webhook(model, Webhook(name="machines.example", kinds=frozenset({"MachineDeployment"})))
     with pytest.raises(PreflightError, match="machine-rollouts"):
         await operator.apply(plan)
     await operator.apply(replace(plan, hops=(without_stages(plan.hops[0], "machine-deployments", "clean-up"),)))

@@ -5,9 +5,9 @@ import pytest
 from kubectl_upgrade.model.errors import PreflightError, StepError
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.resources import objects
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, PODS
 from tests.support import golden
+from tests.support.admission import Webhook, register_webhook
 from tests.support.operator import Operator, assert_upgraded
 from tests.support.sample_facts import waivers
 
@@ -25,7 +25,7 @@ def waiving(check: str) -> Options:
 
 async def test_a_webhook_that_comes_after_planning_stops_apply_before_anything_is_changed(operator: Operator) -> None:
     plan = await operator.plan()
-    operator.model.admission.add(WEBHOOK)
+    register_webhook(operator.model, WEBHOOK)
     with golden.raises(PreflightError, "owners.example.org", "CreateJob"):
         await operator.apply(plan)
     assert operator.model.trace == []
@@ -34,7 +34,7 @@ async def test_a_webhook_that_comes_after_planning_stops_apply_before_anything_i
 
 @pytest.mark.slow
 async def test_a_waiver_lets_kubeadm_ignore_the_job(operator: Operator) -> None:
-    operator.model.admission.add(WEBHOOK)
+    register_webhook(operator.model, WEBHOOK)
     ((result, _),) = await preflight(operator, "webhooks")
     assert result == "blocker"
 
@@ -47,7 +47,7 @@ async def test_a_waiver_lets_kubeadm_ignore_the_job(operator: Operator) -> None:
 async def test_kubeadm_fails_when_the_webhook_comes_after_the_checks(operator: Operator) -> None:
     plan = await operator.plan()
     # added only after apply has run its checks
-    operator.on_event = lambda _: operator.model.admission.add(WEBHOOK) if not operator.model.trace else None
+    operator.on_event = lambda _: register_webhook(operator.model, WEBHOOK) if not operator.model.trace else None
     with pytest.raises(StepError, match="CreateJob"):
         await operator.apply(plan)
 

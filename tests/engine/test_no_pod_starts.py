@@ -15,10 +15,10 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Maintenance, Options
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import PODS
 from kubectl_upgrade.simulation.sample import sample
 from tests.support import golden
+from tests.support.admission import Webhook, register_webhook
 from tests.support.network import set_taints
 from tests.support.operator import (
     Operator,
@@ -172,7 +172,7 @@ async def test_a_test_that_cannot_run_stops_nothing(obstacle, workers):
         operator.model.denied.add("create pods")
     elif obstacle == "admission":
         webhook = Webhook(name="policy.test", kinds=frozenset({"Pod"}), does="deny")
-        when_stage_begins(operator, "prepare", lambda: operator.model.admission.add(webhook))
+        when_stage_begins(operator, "prepare", lambda: register_webhook(operator.model, webhook))
     else:
         for name in operator.model.nodes:
             fill(operator, name)

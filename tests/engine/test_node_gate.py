@@ -9,7 +9,7 @@ from kubectl_upgrade.engine.run_state.run import Limits
 from kubectl_upgrade.model.names import RECORD_ANNOTATION
 from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.resources.api_paths import RESOURCE_SLICES, RESOURCE_SLICES_BETA
+from kubectl_upgrade.simulation.resources.api_paths import RESOURCE_SLICES, RESOURCE_SLICES_BETA, not_served
 from tests.support import harm
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, place, pods_of, repair, stop
@@ -46,7 +46,12 @@ async def test_a_fault_of_the_whole_pool_damages_only_its_first_worker(kind, nam
 @pytest.mark.parametrize("served", [RESOURCE_SLICES_BETA[-1], None])
 async def test_dra_drivers_are_found_in_a_beta_api_and_a_cluster_needs_none(served):
     operator = small()
-    operator.model.unserved = tuple({RESOURCE_SLICES, *RESOURCE_SLICES_BETA} - {served})
+
+    def hide_other_versions(_call, path):
+        if path in {RESOURCE_SLICES, *RESOURCE_SLICES_BETA} - {served}:
+            raise not_served(path)
+
+    operator.model.interceptors.append(hide_other_versions)
     plan = await operator.plan(options=options())
     if served:
         harm.after_new_kubelet(operator, harm.dra_driver(operator.model, WORKERS, served))

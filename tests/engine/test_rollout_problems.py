@@ -11,9 +11,9 @@ from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.planfile.stages.targets import left_behind
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.planner.options import Options
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.sample import from_plan
 from tests.support import golden
+from tests.support.admission import Webhook, register_webhook
 from tests.support.drains import add_budget, add_workload, delete_budget, notes
 from tests.support.machine_deployments import (
     START,
@@ -184,7 +184,7 @@ async def test_a_refusal_during_the_run_comes_with_advice():
     model = cluster(pool())
     operator = Operator(model)
     webhook = Webhook(name="machines.example", kinds=frozenset({"MachineDeployment"}), text="no such image")
-    when_stage_begins(operator, "machine-deployments", lambda: model.admission.add(webhook))
+    when_stage_begins(operator, "machine-deployments", lambda: register_webhook(model, webhook))
     with golden.raises(StepError, "pool1", "no such image"):
         await operator.apply(await operator.plan(TO))
 

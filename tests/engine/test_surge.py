@@ -15,9 +15,9 @@ from kubectl_upgrade.planner.options import PoolOptions
 from kubectl_upgrade.review.departures import departures
 from kubectl_upgrade.simulation.faults import ClientKilled, Fault
 from kubectl_upgrade.simulation.resources import objects
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, DEPLOYMENTS, REPLICA_SETS
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support.admission import Webhook, register_webhook
 from tests.support.drains import notes, options, small, upgraded_workers
 from tests.support.health_gate import crash, finish, pods_of, repair, stop
 from tests.support.operator import leftovers, when_noted, when_step_begins, when_step_ends
@@ -170,7 +170,7 @@ async def test_a_reverted_restart_stops_the_run_without_a_gap(operator):
 
 
 def deny_changes(model):
-    model.admission.add(Webhook(name="policy", kinds=frozenset({"Deployment"}), spares=frozenset({"kube-system"})))
+    register_webhook(model, Webhook(name="policy", kinds=frozenset({"Deployment"}), spares=frozenset({"kube-system"})))
 
 
 @pytest.mark.slow

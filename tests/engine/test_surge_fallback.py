@@ -7,9 +7,9 @@ import pytest
 
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
 from kubectl_upgrade.simulation.resources import objects
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import BUDGETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support.admission import Webhook, register_webhook
 from tests.support.drains import notes, small
 from tests.support.health_gate import finish, pods_of, stop
 from tests.support.operator import when_noted
@@ -107,7 +107,7 @@ async def test_a_restart_that_a_gitops_tool_reverts_is_not_repeated(operator):
 async def test_a_restart_that_admission_refuses_ends_in_an_eviction(operator):
     plan = await operator.plan(options=REBOOT_W1)
     webhook = Webhook(name="policy", kinds=frozenset({"Deployment"}), spares=frozenset({"kube-system"}))
-    operator.model.admission.add(webhook)
+    register_webhook(operator.model, webhook)
     await finish(operator, plan)
     assert EVICTED in notes(operator)
 

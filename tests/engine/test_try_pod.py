@@ -15,10 +15,10 @@ from kubectl_upgrade.report.skipped_trials import skipped_trials
 from kubectl_upgrade.simulation.controllers.pinned_pods import schedule_pinned
 from kubectl_upgrade.simulation.controllers.restarts import leave
 from kubectl_upgrade.simulation.faults import Fault
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import NAMESPACES, PODS
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
+from tests.support.admission import Webhook, register_webhook
 from tests.support.autoscaler import scale_down
 from tests.support.operator import (
     Operator,
@@ -286,7 +286,7 @@ async def test_a_role_that_may_not_create_pods_gets_one_warning_for_the_baseline
 @pytest.mark.parametrize("does", ["deny", "fail"])
 async def test_a_webhook_that_starts_to_refuse_the_pod_is_named_and_stops_nothing(operator, does):
     webhook = Webhook(name="policy.test", kinds=frozenset({"Pod"}), does=does)
-    when_step_begins(operator, "w1", "try-pod", lambda: operator.model.admission.add(webhook))
+    when_step_begins(operator, "w1", "try-pod", lambda: register_webhook(operator.model, webhook))
     await operator.apply(await operator.plan())
     assert ["policy.test" in line for line in notes(operator)] == [True] * 3
 

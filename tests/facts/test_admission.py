@@ -9,7 +9,6 @@ from kubectl_upgrade.facts.admission.dry_runs import outcome_of, read_admission
 from kubectl_upgrade.model.cluster.apiserver import Admission
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import (
     MUTATING_BINDINGS,
     MUTATING_BINDINGS_BETA,
@@ -20,6 +19,7 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.world import Cluster, Json
 from tests.support import golden
+from tests.support.admission import Webhook, register_webhook
 from tests.support.gather import KUBE_SYSTEM, FakeCluster, FakeNodes, lab, look
 
 EVERYTHING = frozenset({"Job", "Pod", "Deployment", "DaemonSet", "ConfigMap", "Node"})
@@ -60,7 +60,7 @@ async def test_quotas_and_mutating_policies_need_dry_runs_too(collection: str, k
 
 async def test_dry_runs_cover_every_request_and_store_nothing() -> None:
     model = sample()
-    model.admission.add(Webhook(name="mesh", kinds=frozenset()))
+    register_webhook(model, Webhook(name="mesh", kinds=frozenset()))
     before = everything(model)
     admission = await admission_of(model)
     assert admission.configurations == ("ValidatingWebhookConfiguration mesh",)
@@ -75,7 +75,7 @@ async def test_dry_runs_cover_every_request_and_store_nothing() -> None:
 )
 async def test_a_webhook_that_refuses_is_named(answer: Any, outcome: str) -> None:
     model = sample()
-    model.admission.add(Webhook(name="policy.example.org", kinds=EVERYTHING - {"Node"}, does=answer))
+    register_webhook(model, Webhook(name="policy.example.org", kinds=EVERYTHING - {"Node"}, does=answer))
     found = {dry_run.act: dry_run for dry_run in (await admission_of(model)).dry_runs}
     assert found.pop("label, annotate and cordon Node cp1").outcome == "passed"
     assert {(one.outcome, one.by) for one in found.values()} == {(outcome, 'webhook "policy.example.org"')}
@@ -83,7 +83,7 @@ async def test_a_webhook_that_refuses_is_named(answer: Any, outcome: str) -> Non
 
 async def test_a_webhook_that_ignores_kube_system_refuses_nothing() -> None:
     model = sample()
-    model.admission.add(Webhook(name="policy", kinds=EVERYTHING - {"Node"}, spares=frozenset({"kube-system"})))
+    register_webhook(model, Webhook(name="policy", kinds=EVERYTHING - {"Node"}, spares=frozenset({"kube-system"})))
     assert {dry_run.outcome for dry_run in (await admission_of(model)).dry_runs} == {"passed"}
 
 
@@ -148,7 +148,7 @@ async def test_a_policy_sees_the_pod_as_the_job_controller_creates_it(allows, ou
 
 async def test_missing_add_ons_need_no_dry_run() -> None:
     model = sample()
-    model.admission.add(Webhook(name="mesh", kinds=frozenset()))
+    register_webhook(model, Webhook(name="mesh", kinds=frozenset()))
     proxy = model.store.find("/apis/apps/v1/daemonsets", "kube-proxy", "kube-system")
     assert proxy is not None
     del model.store._objects["/apis/apps/v1/daemonsets"]["kube-system"]["kube-proxy"]  # noqa: SLF001

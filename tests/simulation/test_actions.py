@@ -11,7 +11,7 @@ from kubectl_upgrade.repair.plans.steps import STEPS as REPAIR_STEPS
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.sample import sample
-from kubectl_upgrade.simulation.scripts.actions import ACTIONS, UNAVAILABLE, WITHOUT_EFFECT, change_nothing, model_of
+from kubectl_upgrade.simulation.scripts.actions import ACTIONS, WITHOUT_EFFECT, change_nothing, model_of
 from kubectl_upgrade.steps import CURRENT_STEPS, STEPS
 from kubectl_upgrade.steps.components.etcd import CANCEL
 from kubectl_upgrade.steps.components.kubeadm import GIVE_BACK
@@ -245,18 +245,15 @@ async def test_every_action_is_traced(operate: Operate) -> None:
     assert record.output.splitlines()[-1] == "installed: kubeadm 1.35.4"
 
 
-def test_every_action_is_listed_exactly_once() -> None:
+def test_every_action_is_listed_exactly_once_except_those_of_repairs() -> None:
+    of_repairs = {*REPAIR_STEPS, ISSUE.name, LISTEN.name} - STEPS.keys()
     scripts = Path(__file__).parents[2].glob("kubectl_upgrade/node/actions/*.sh")
-    assert sorted([*ACTIONS, *WITHOUT_EFFECT, *UNAVAILABLE]) == sorted(script.stem for script in scripts)
+    assert sorted([*ACTIONS, *WITHOUT_EFFECT, *of_repairs]) == sorted(script.stem for script in scripts)
 
 
 def test_the_action_of_every_step_can_be_simulated() -> None:
     needed = {action for step in CURRENT_STEPS.values() for action in actions_run(step)} | {CANCEL.name, GIVE_BACK.name}
     assert needed - {*ACTIONS, *WITHOUT_EFFECT} == set()
-
-
-def test_only_the_actions_of_repairs_are_unavailable() -> None:
-    assert set(UNAVAILABLE) == {*REPAIR_STEPS, ISSUE.name, LISTEN.name} - STEPS.keys()
 
 
 async def test_an_action_without_effect_succeeds(operate: Operate) -> None:

@@ -9,6 +9,7 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from kubectl_upgrade.steps.machines.managed_object import path
+from tests.support.machine_controllers import ExtendedMachines
 
 UID = "00000000-0000-4000-9000-{:012d}"
 START = Version.parse("v1.34.4")
@@ -38,6 +39,7 @@ def cluster(
     *entries: MachineDeployment | ClusterTopology, control_planes: int = 1, workers: int = 0, version: str = "v1.34.4"
 ) -> ModelCluster:
     model = sample(control_planes, workers, version)
+    model.machines = ExtendedMachines(model)
     for entry in entries:
         if isinstance(entry, ClusterTopology):
             model.machines.add_topology(entry)

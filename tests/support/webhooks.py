@@ -4,8 +4,8 @@ import json
 import re
 import shlex
 
-from kubectl_upgrade.simulation.resources.admission import Webhook
 from kubectl_upgrade.simulation.resources.api_paths import VALIDATING_WEBHOOKS
+from tests.support.admission import Webhook, register_webhook
 from tests.support.harm import deploy
 
 NAME = "policy.example.org"
@@ -21,7 +21,9 @@ def add_webhook(model, name, kinds, spares=()):
     """A webhook that policy/engine serves."""
     kinds, spares = frozenset(kinds.split()), frozenset(spares)
     text = 'no endpoints available for service "engine"'
-    model.admission.add(Webhook(name=name, kinds=kinds, does="fail", text=text, spares=spares, service="policy/engine"))
+    register_webhook(
+        model, Webhook(name=name, kinds=kinds, does="fail", text=text, spares=spares, service="policy/engine")
+    )
     return model.store.find(VALIDATING_WEBHOOKS, name)["webhooks"][0]
 
 

@@ -15,16 +15,15 @@ from kubectl_upgrade.simulation.controllers.status import copy_with_status, with
 from kubectl_upgrade.simulation.faults import Point, UnplannedError
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.resources.api_paths import (
+    ACCESS_REVIEWS,
     CONFIG_MAPS,
     DEPLOYMENTS,
-    ENDPOINT_SLICES,
     LEASES,
     NODES,
     PODS,
     Location,
     discovery,
     locate,
-    not_served,
 )
 from kubectl_upgrade.simulation.resources.store import json_round_trip
 from kubectl_upgrade.world import Json
@@ -34,7 +33,6 @@ from kubectl_upgrade.world.api.list_page import reduce_to_shape
 _REQUEST = 0.02
 # in /apis/GROUP/VERSION
 _DISCOVERY_SLASHES = 3
-_ACCESS_REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 # the shortest timeout of a real client, which is the availability probe's
 _TIMEOUT_SECONDS = 5
 
@@ -61,8 +59,6 @@ class SimulatedApi:
     async def list(self, path: str, *, labels: str = "", fields: str = "") -> builtins.list[Json]:
         async with self._request("list", path):
             at = _collection(path)
-            if at.collection == ENDPOINT_SLICES:
-                self._cluster.admission.update_endpoints()
             selected = self._cluster.store.select(at, labels, fields)
             return [self._show(at, obj) for obj in selected]
 
@@ -84,10 +80,9 @@ class SimulatedApi:
 
     async def dry_run_create(self, path: str, body: Json) -> Json:
         async with self._request("rehearse", path):
-            if path == _ACCESS_REVIEWS:
+            if path == ACCESS_REVIEWS:
                 return {**body, "status": {"allowed": _requested_permission(body) not in self._cluster.denied}}
             at = locate(path) if path.endswith("/eviction") else _collection(path)
-            self._cluster.admission.review(at, dry_run=True)
             if at.subresource:
                 return self._cluster.workloads.evict(at, json_round_trip(body), dry_run=True)
             return self._cluster.store.dry_run_create(at, body)
@@ -95,20 +90,17 @@ class SimulatedApi:
     async def dry_run_patch(self, path: str, body: Json) -> Json:
         async with self._request("rehearse", path):
             at = _object(path)
-            self._cluster.admission.review(at, dry_run=True)
             return self._show(at, self._cluster.store.dry_run_patch(at, body))
 
     async def create(self, path: str, body: Json) -> Json:
         async with self._request("create", path):
             at = locate(path)
             if at.subresource == "eviction":
-                self._cluster.admission.review(at, dry_run=False)
                 evicted = self._cluster.workloads.evict(at, json_round_trip(body))
                 self._client.landed(f"create {path}")
                 return evicted
             if at.name:
                 raise UnplannedError(f"create in {path}, which is an object, not a collection")
-            self._cluster.admission.review(at, dry_run=False)
             created = self._cluster.store.create(at, body)
             if at.collection == LEASES:
                 now = self._cluster.epoch + timedelta(seconds=self._cluster.now)
@@ -122,7 +114,6 @@ class SimulatedApi:
     async def patch(self, path: str, body: Json) -> Json:
         async with self._request("patch", path):
             at = _object(path)
-            self._cluster.admission.review(at, dry_run=False)
             obj = self._cluster.store.patch(at, body)
             self._client.landed(f"patch {path}")
             if at.collection == NODES and "unschedulable" in body.get("spec", {}):
@@ -175,12 +166,11 @@ class SimulatedApi:
                     fix="check that the API server is running, then run apply again",
                     status=0,
                 )
-            if self._cluster.unserved and path.startswith(self._cluster.unserved):
-                raise not_served(path)
             if self._cluster.denied and (permission := _permission_for(call, path)) in self._cluster.denied:
                 verb, resource = permission.split()
                 message = f'{call} {path}: forbidden: User "ops" cannot {verb} resource "{resource}"'
                 raise ApiError(message, status=403, reason="Forbidden")
+            self._cluster.intercept(call, path)
             yield server
 
 

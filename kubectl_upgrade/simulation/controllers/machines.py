@@ -1,6 +1,7 @@
 """Simulates the controllers of Cluster API and machine-controller, as far as MachineDeployments show their work."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import timedelta
 from ipaddress import ip_address
@@ -19,7 +20,6 @@ from kubectl_upgrade.simulation.resources import machine_objects
 from kubectl_upgrade.simulation.resources.api_paths import (
     CONTROL_PLANE_API,
     CONTROL_PLANES,
-    EVENTS,
     NAMESPACES,
     NODES,
     PODS,
@@ -55,12 +55,6 @@ class Machines:
         """uid of a MachineDeployment → until when its status shows the old count"""
         self._rolled_out: dict[str, int] = {}
         """uid of a MachineDeployment → the generation that was rolled out last"""
-        self.stuck = ""
-        """why new Machines do not get ready; empty: they do"""
-        self.topology_held = ""
-        """why a topology's new version does not reach its MachineDeployments; empty: it does"""
-        self.image: Version | None = None
-        """the kubelet in the provider's image, if it ignores the version of the Machines"""
 
     def api_groups(self) -> Json:
         """The answer to /apis."""
@@ -79,26 +73,12 @@ class Machines:
         self._cluster.store.add(CONTROL_PLANES, machine_objects.control_plane_object(entry))
         self._cluster.store.add(f"/apis/{entry.api}/clusters", machine_objects.cluster_object(entry))
 
-    def add_pool(self, entry: MachineDeployment) -> Json:
-        """Add a MachinePool to a topology. Its Nodes have no Machines."""
-        obj = self._cluster.store.add(self._path(entry.api, "machinepools"), machine_objects.pool_object(entry))
-        self._add_to_topology(entry, "machinePools")
-        for _ in range(entry.replicas):
-            self._add_instance(obj)
-        return obj
-
     def _add_to_topology(self, entry: MachineDeployment, key: str) -> None:
         owner = self._cluster.store.find(
             self._path(entry.api, "clusters"), entry.owner.partition("/")[2], entry.namespace
         )
         if owner is not None and entry.topology:
             owner["spec"]["topology"]["workers"].setdefault(key, []).append({"class": "small", "name": entry.name})
-
-    def warn(self, obj: Json, reason: str, message: str) -> None:
-        """Record a warning event about an object, unless it has one with this reason."""
-        event = machine_objects.event_object(obj, reason, message)
-        if self._cluster.store.find(EVENTS, event["metadata"]["name"], event["metadata"]["namespace"]) is None:
-            self._cluster.store.add(EVENTS, event)
 
     def add_deployment(self, entry: MachineDeployment, *, nodes: bool = True) -> Json:
         """Add a MachineDeployment that is up to date. Without `nodes`, its Nodes are in another cluster."""
@@ -144,35 +124,25 @@ class Machines:
         """React to a client's patch, as the object's controller does."""
         if collection.endswith("/machinedeployments"):
             self._cluster.spawn(self._roll_out(obj))
-        elif collection.endswith("/clusters"):
+        elif collection.endswith("/clusters") and "topology" in obj["spec"]:
             self._cluster.spawn(self._update_topology(obj))
 
     async def _update_topology(self, cluster: Json) -> None:
-        """Propagate a topology's version to its MachineDeployments and MachinePools, one at a time."""
-        api, metadata = cluster["apiVersion"], cluster["metadata"]
-        if "topology" not in cluster["spec"]:
-            return
-        version = cluster["spec"]["topology"]["version"]
-        while self.topology_held:
-            machine_objects.set_condition(cluster, "TopologyReconciled", "False", "OnHold", self.topology_held)
-            await asyncio.sleep(_LOOKS_AGAIN)
-        for key, roll_out in (("machineDeployments", self._roll_out), ("machinePools", self._replace_instances)):
-            for name in machine_objects.not_deferred(cluster["spec"]["topology"]["workers"].get(key, [])):
-                obj = self._cluster.store.find(self._path(api, key.lower()), name, metadata["namespace"])
-                if obj is None or obj["spec"]["template"]["spec"]["version"] == version:
-                    continue
-                await asyncio.sleep(OBSERVED_AFTER)
-                obj["spec"]["template"]["spec"]["version"] = version
-                obj["metadata"]["generation"] += 1
-                self._cluster.store.touch(obj)
-                await roll_out(obj)
+        await self._propagate_version(cluster, "machineDeployments", self._roll_out)
 
-    async def _replace_instances(self, pool: Json) -> None:
-        for old in list(pool["status"]["nodeRefs"]):
-            await asyncio.sleep(BOOTS_AFTER)
-            self._add_instance(pool)
-            pool["status"]["nodeRefs"].remove(old)
-            leave(self._cluster, self._cluster.nodes[old["name"]])
+    async def _propagate_version(self, cluster: Json, key: str, roll_out: Callable[[Json], Awaitable[None]]) -> None:
+        """Give a topology's version to the workers under this key, one at a time."""
+        api, metadata, topology = cluster["apiVersion"], cluster["metadata"], cluster["spec"]["topology"]
+        version = topology["version"]
+        for name in machine_objects.not_deferred(topology["workers"].get(key, [])):
+            obj = self._cluster.store.find(self._path(api, key.lower()), name, metadata["namespace"])
+            if obj is None or obj["spec"]["template"]["spec"]["version"] == version:
+                continue
+            await asyncio.sleep(OBSERVED_AFTER)
+            obj["spec"]["template"]["spec"]["version"] = version
+            obj["metadata"]["generation"] += 1
+            self._cluster.store.touch(obj)
+            await roll_out(obj)
 
     async def _roll_out(self, obj: Json) -> None:
         await asyncio.sleep(OBSERVED_AFTER)
@@ -204,15 +174,13 @@ class Machines:
     async def _boot(self, deployment: Json, machine: Json) -> None:
         if machine["apiVersion"] != MACHINE_CONTROLLER:
             machine_objects.set_condition(machine, "NodeReady", "Unknown", "InspectionFailed", "Waiting for providerID")
-        await asyncio.sleep(BOOTS_AFTER)
-        while self.stuck:
-            if machine["apiVersion"] == MACHINE_CONTROLLER:
-                self.warn(machine, "ReconcilingError", self.stuck)
-            else:
-                machine_objects.set_condition(machine, "InfrastructureReady", "False", "CreateFailed", self.stuck)
-            await asyncio.sleep(_LOOKS_AGAIN)
+        await self._provision(machine)
         if "deletionTimestamp" not in machine["metadata"]:
             self._join(deployment, machine)
+
+    async def _provision(self, _machine: Json, /) -> None:
+        """Wait until the provider has created the server."""
+        await asyncio.sleep(BOOTS_AFTER)
 
     async def _drain(self, machine: Json, node: Node) -> None:
         """Evict the node's pods until none is left, or until the controller's time limit."""
@@ -253,18 +221,8 @@ class Machines:
         node = self._node(machine)
         return node is not None and self._cluster.ready(node)
 
-    def _add_instance(self, pool: Json) -> None:
-        name = f"{pool['metadata']['name']}-{self._joined}"
-        metadata = self._new_node(name, pool["spec"]["template"]["spec"]["version"])["metadata"]
-        metadata["annotations"] |= {
-            "cluster.x-k8s.io/cluster-namespace": pool["metadata"]["namespace"],
-            "cluster.x-k8s.io/owner-kind": "MachinePool",
-            "cluster.x-k8s.io/owner-name": pool["metadata"]["name"],
-        }
-        pool["status"]["nodeRefs"].append({"name": name, "uid": metadata["uid"]})
-
     def _new_node(self, name: str, version: str) -> Json:
-        kubelet = self.image or Version.parse(version)
+        kubelet = Version.parse(version)
         self._joined += 1
         node = new_node(self._cluster.seed, name, str(_ADDRESSES + self._joined), kubelet, kubelet)
         join(self._cluster, node)

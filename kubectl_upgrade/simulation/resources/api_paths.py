@@ -37,6 +37,7 @@ LEASES = "/apis/coordination.k8s.io/v1/leases"
 SIGNING_REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 ENDPOINT_SLICES = "/apis/discovery.k8s.io/v1/endpointslices"
 EVENTS = "/api/v1/events"
+ACCESS_REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 # the APIs that have MachineDeployments
 MACHINE_APIS = ("cluster.k8s.io/v1alpha1", "cluster.x-k8s.io/v1beta1", "cluster.x-k8s.io/v1beta2")
 MACHINE_KINDS = {

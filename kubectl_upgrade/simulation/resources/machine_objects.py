@@ -88,17 +88,6 @@ def is_up_to_date(machine: Json, of: Json) -> bool:
     return bool(machine["metadata"]["ownerReferences"][0]["name"] == _set_name(of))
 
 
-def pool_object(entry: MachineDeployment) -> Json:
-    """A MachinePool of a topology."""
-    obj = deployment_object(entry)
-    obj["metadata"]["labels"] = {
-        "topology.cluster.x-k8s.io/owned": "",
-        "topology.cluster.x-k8s.io/pool-name": entry.name,
-    }
-    spec = {key: obj["spec"][key] for key in ("clusterName", "replicas", "template")}
-    return obj | {"kind": "MachinePool", "spec": spec, "status": {"nodeRefs": []}}
-
-
 def control_plane_object(entry: ClusterTopology) -> Json:
     """The object that represents a control plane without Machines."""
     return {
@@ -108,14 +97,6 @@ def control_plane_object(entry: ClusterTopology) -> Json:
         "spec": {"version": str(entry.version)},
         "status": {"externalManagedControlPlane": True},
     }
-
-
-def event_object(obj: Json, reason: str, message: str) -> Json:
-    """A warning about an object."""
-    about = {"kind": obj["kind"], **{key: obj["metadata"][key] for key in ("name", "namespace", "uid")}}
-    metadata = {"name": f"{about['name']}.{reason.lower()}", "namespace": about["namespace"]}
-    event = {"type": "Warning", "reason": reason, "message": message, "involvedObject": about}
-    return {"apiVersion": "v1", "kind": "Event", "metadata": metadata, **event}
 
 
 def not_deferred(entries: list[Json]) -> Iterator[str]:

@@ -1,7 +1,7 @@
 """Simulates what each action in node/actions does to a node, with durations from the lab.
 
-Every action is in exactly one of `ACTIONS`, `WITHOUT_EFFECT` and `UNAVAILABLE`. An action that changes what facts or
-other actions read needs a function, the model, and an entry in `ACTIONS`.
+Every action is in `ACTIONS` or in `WITHOUT_EFFECT`, except those of `repair`, which cannot be rehearsed. An action that
+changes what facts or other actions read needs a function, the model, and an entry in `ACTIONS`.
 """
 
 import asyncio
@@ -227,28 +227,6 @@ WITHOUT_EFFECT = (
     "remove-leftovers",  # only helper.sh runs it
     "try-containerd",  # a trial, which always passes
     "try-restart",  # only other actions run it, for a changed file; simulated components read no files
-)
-
-# The actions of `repair`, which this simulation cannot run. tests/repair has its own model of a broken cluster.
-UNAVAILABLE = (
-    "compact-etcd",
-    "copy-etcd-data",
-    "defragment-etcd",
-    "delete-nodes",
-    "disarm-etcd-alarms",
-    "issue-kubelet-certificates",
-    "join-etcd",
-    "listen-on-etcd-ports",
-    "prepare-etcd-repair",
-    "remove-etcd-members",
-    "remove-restored-locks",
-    "renew-expired-certificates",
-    "renew-kubelet-certificate",
-    "restore-etcd",
-    "stop-control-plane",
-    "test-write",
-    "try-restore",
-    "wait-api-server",
 )
 
 # action → the pattern of optional arguments at the end

@@ -16,7 +16,6 @@ from kubectl_upgrade.simulation.releases import (
     etcd_version,
     unknown_flags,
 )
-from kubectl_upgrade.simulation.resources.api_paths import JOBS, PODS, Location
 from kubectl_upgrade.simulation.resources.objects import CRI_SOCKET, DNS_RESOURCES, KUBE_SYSTEM, RUNTIME
 from kubectl_upgrade.simulation.scripts.kept_settings import (
     drop_edits,
@@ -215,9 +214,9 @@ def _too_old(other: Node, target: Version) -> bool:
 
 def _create_job(action: Action) -> None:
     """Kubeadm's health check: it creates a Job in kube-system, whose controller creates a pod."""
-    for collection in (JOBS, PODS):
+    for path in (f"/apis/batch/v1/namespaces/{KUBE_SYSTEM}/jobs", f"/api/v1/namespaces/{KUBE_SYSTEM}/pods"):
         try:
-            action.cluster.admission.review(Location(collection, KUBE_SYSTEM), dry_run=False)
+            action.cluster.intercept("create", path)
         except ApiError as error:
             raise ActionFailedError(
                 PREFLIGHT,
