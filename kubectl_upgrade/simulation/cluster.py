@@ -86,6 +86,10 @@ class ModelCluster:
         except RuntimeError:
             return 0.0
 
+    def timestamp(self, seconds: float) -> str:
+        """A virtual time, as the API writes it."""
+        return f"{self.epoch + timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
+
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run a task in the background. The next call of the World raises its error, if any."""
         task = asyncio.get_running_loop().create_task(work)
@@ -205,7 +209,7 @@ class ModelCluster:
     def show_static_pod(self, node: Node, component: str) -> None:
         """Replace the mirror pod in the API after its static pod changed."""
         obj = objects.mirror_pod(node, component)
-        obj["metadata"]["creationTimestamp"] = f"{self.epoch + timedelta(seconds=self.now):%Y-%m-%dT%H:%M:%SZ}"
+        obj["metadata"]["creationTimestamp"] = self.timestamp(self.now)
         self.store.add(PODS, obj)
         self.settle(node)
 

@@ -27,6 +27,7 @@ OS_UPDATES = (
 )
 _KERNEL = re.compile(r"linux-image-([0-9]\S+) ")
 
+ETCD_DATABASE_BYTES = 25_000_000
 # the image, the hash, and the minor version that the component emulates
 type Manifest = tuple[str, str, str]
 
@@ -190,17 +191,11 @@ class Unfinished:
 
 @dataclass(slots=True, kw_only=True)
 class Health:
-    """The clock, disk, package manager and units of a node: healthy by default. Tests change what they need."""
+    """The clock and the swap devices of a node: healthy by default. Tests change what they need."""
 
     clock_ahead: float = 0
     """seconds"""
-    free_mib: int = 40_000
     swaps: list[str] = field(default_factory=list)
-    broken: list[str] = field(default_factory=list)
-    """packages and states: `kubelet half-configured`"""
-    locks: list[str] = field(default_factory=list)
-    """FILE PID SECONDS PROGRAM"""
-    failed_units: list[str] = field(default_factory=list)
 
 
 @dataclass(slots=True, kw_only=True, eq=False)
@@ -227,8 +222,6 @@ class Node(NodeWithHelper):
     """the files of its packages that an operator has edited; only the fact reads them"""
     joined: tuple[str, str] | None = None
     """node name and CA hash (sha256:…) of the machine that answers at this address, when it is the wrong one"""
-    os_id: str = "debian"
-    os_version: str = "12"
     cgroup: Literal["v1", "v2"] = "v2"
     runtime: str = "containerd://2.3.0"
     fetched_containerd: str = ""
@@ -251,10 +244,6 @@ class Node(NodeWithHelper):
     """a member of the external etcd runs here as a service, with etcd's binaries installed"""
     etcd_alarms: list[str] = field(default_factory=list)
     """NOSPACE, CORRUPT"""
-    etcd_database: int = 25_000_000
-    """bytes"""
-    other_manifests: dict[str, str] = field(default_factory=dict)
-    """file that is not kubeadm's → name of the pod in it"""
     certificates_made: float = 0
     """virtual time at which kubeadm signed them last"""
     certificate_names: list[str] = field(default_factory=list)

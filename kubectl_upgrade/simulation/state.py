@@ -135,22 +135,10 @@ class MemoryJournal:
         self._cluster_uid = cluster_uid
         self._run = run
         self._open = True
-
-    @property
-    def run(self) -> str:
-        return self._run.run
-
-    @property
-    def nonce(self) -> str:
-        return self._run.nonce
-
-    @property
-    def digest(self) -> str:
-        return self._run.digest
-
-    @property
-    def damaged(self) -> str:
-        return ""
+        self.run = run.run
+        self.nonce = run.nonce
+        self.digest = run.digest
+        self.damaged = ""
 
     async def append(self, entry: Json) -> None:
         point = Point(call="journal.append", path=label_of(entry))

@@ -4,7 +4,6 @@ import asyncio
 import builtins
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from datetime import timedelta
 from typing import Any
 
 from kubectl_upgrade.model.errors import ApiError, ConnectTimeoutError
@@ -103,8 +102,7 @@ class SimulatedApi:
                 raise UnplannedError(f"create in {path}, which is an object, not a collection")
             created = self._cluster.store.create(at, body)
             if at.collection == LEASES:
-                now = self._cluster.epoch + timedelta(seconds=self._cluster.now)
-                created["metadata"]["creationTimestamp"] = f"{now:%Y-%m-%dT%H:%M:%SZ}"
+                created["metadata"]["creationTimestamp"] = self._cluster.timestamp(self._cluster.now)
             self._client.landed(f"create {path}/{created['metadata']['name']}")
             self._cluster.store.collect_leases()
             if at.collection == PODS:

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from datetime import timedelta
 from ipaddress import ip_address
 from math import inf
 
@@ -16,7 +15,7 @@ from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.controllers.restarts import join, leave
 from kubectl_upgrade.simulation.node import Node, new_node
-from kubectl_upgrade.simulation.resources import machine_objects
+from kubectl_upgrade.simulation.resources import machine_objects, objects
 from kubectl_upgrade.simulation.resources.api_paths import (
     CONTROL_PLANE_API,
     CONTROL_PLANES,
@@ -198,8 +197,7 @@ class Machines:
 
     async def _delete(self, machine: Json) -> None:
         metadata, node = machine["metadata"], self._node(machine)
-        now = self._cluster.epoch + timedelta(seconds=self._cluster.now)
-        metadata["deletionTimestamp"] = f"{now:%Y-%m-%dT%H:%M:%SZ}"
+        metadata["deletionTimestamp"] = self._cluster.timestamp(self._cluster.now)
         self._cluster.store.touch(machine)
         if node is not None:
             await self._drain(machine, node)
@@ -256,9 +254,7 @@ class Machines:
     def _serve(self, api: str, namespace: str) -> None:
         self._apis[api] = None
         if self._cluster.store.find(NAMESPACES, namespace) is None:
-            self._cluster.store.add(
-                NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}
-            )
+            self._cluster.store.add(NAMESPACES, objects.namespace(namespace))
 
     @staticmethod
     def _path(api: str, resource: str) -> str:

@@ -1,7 +1,5 @@
 """The Events that controllers record about a Node. They outlive the Node."""
 
-from datetime import timedelta
-
 from kubectl_upgrade.simulation.cluster import NOT_READY_AFTER, ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.resources.api_paths import EVENTS
@@ -12,7 +10,7 @@ _EARLIEST_SECONDS = -86_400
 
 def record_node_event(cluster: ModelCluster, name: str, reason: str, timestamp: str = "") -> None:
     """Add an Event, by default at the current time. Those of objects without a namespace are in `default`."""
-    event = {"type": "Normal", "reason": reason, "lastTimestamp": timestamp or _timestamp(cluster, cluster.now)}
+    event = {"type": "Normal", "reason": reason, "lastTimestamp": timestamp or cluster.timestamp(cluster.now)}
     metadata = {"name": f"{name}.{reason}", "namespace": "default"}
     cluster.store.add(EVENTS, {"metadata": metadata, "involvedObject": {"kind": "Node", "name": name}, **event})
 
@@ -28,8 +26,4 @@ def not_ready_since(cluster: ModelCluster, node: Node) -> str:
     """When the node controller marked the Node as NotReady; empty if it is Ready."""
     if node.heartbeat_lost is None or cluster.ready(node):
         return ""
-    return _timestamp(cluster, max(node.heartbeat_lost + NOT_READY_AFTER, _EARLIEST_SECONDS))
-
-
-def _timestamp(cluster: ModelCluster, seconds: float) -> str:
-    return f"{cluster.epoch + timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
+    return cluster.timestamp(max(node.heartbeat_lost + NOT_READY_AFTER, _EARLIEST_SECONDS))

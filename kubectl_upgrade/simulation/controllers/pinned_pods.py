@@ -21,9 +21,7 @@ def schedule_pinned(cluster: ModelCluster, pod: Json) -> None:
         pod["status"] = {"phase": "Pending"}
         cluster.later(_RETRY_SECONDS, lambda: schedule_pinned(cluster, pod))
     elif reason := _rejection(cluster, name, pod["spec"].get("tolerations", [])):
-        message = f"0/{len(cluster.nodes)} nodes are available: 1 {reason}."
-        condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message}
-        pod["status"] = {"phase": "Pending", "conditions": [condition]}
+        objects.set_unschedulable(pod, f"0/{len(cluster.nodes)} nodes are available: 1 {reason}.")
         cluster.later(_RETRY_SECONDS, lambda: schedule_pinned(cluster, pod))
     else:
         cluster.store.bind(pod, name)

@@ -1,7 +1,6 @@
 """Nodes, kubelets and static pods that restart. Nodes may also lose their network, or leave the cluster."""
 
 import asyncio
-from datetime import timedelta
 
 from kubectl_upgrade.simulation import identity
 from kubectl_upgrade.simulation.cluster import ModelCluster
@@ -87,12 +86,8 @@ def reboot(cluster: ModelCluster, node: Node) -> None:
     """Stop the machine at once, and boot it again with a new boot id."""
     if not node.up:
         return
-    node.up = False
-    node.cuts += 1
+    _power_off(node)
     node.kubelet.active = False
-    work, node.work = node.work, []
-    for task in work:
-        task.cancel()
     for component, static in node.static_pods.items():
         static.running = False
         cluster.show_static_pod(node, component)
@@ -103,8 +98,7 @@ def reboot(cluster: ModelCluster, node: Node) -> None:
 def join(cluster: ModelCluster, node: Node) -> None:
     """Add a worker, and start the pods that every node has."""
     cluster.add_node(node, identity.uid(cluster.seed, "node", node.name))
-    created = cluster.epoch + timedelta(seconds=cluster.now)
-    cluster.node_object(node)["metadata"]["creationTimestamp"] = f"{created:%Y-%m-%dT%H:%M:%SZ}"
+    cluster.node_object(node)["metadata"]["creationTimestamp"] = cluster.timestamp(cluster.now)
     for daemon_set in list(cluster.store.within(DAEMON_SETS)):
         cluster.workloads.start(daemon_set, node.name, anywhere=True, at_once=cluster.now == 0)
 
@@ -112,15 +106,19 @@ def join(cluster: ModelCluster, node: Node) -> None:
 def leave(cluster: ModelCluster, node: Node) -> None:
     """Permanently remove a worker, with its Node and pods, as an autoscaler does."""
     record_removal(cluster, node)
+    _power_off(node)
+    del cluster.nodes[node.name]
+    for pod in cluster.store.pods_on(node.name):
+        cluster.workloads.forget(pod)
+    cluster.store.delete(Location(NODES, "", node.name), cluster.node_object(node)["metadata"]["uid"])
+
+
+def _power_off(node: Node) -> None:
     node.up = False
     node.cuts += 1
     work, node.work = node.work, []
     for task in work:
         task.cancel()
-    del cluster.nodes[node.name]
-    for pod in cluster.store.pods_on(node.name):
-        cluster.workloads.forget(pod)
-    cluster.store.delete(Location(NODES, "", node.name), cluster.node_object(node)["metadata"]["uid"])
 
 
 def _boot(cluster: ModelCluster, node: Node) -> None:

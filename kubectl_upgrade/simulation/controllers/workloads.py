@@ -1,7 +1,5 @@
 """Simulates what moves pods: their controllers, evictions, and the scheduler."""
 
-from datetime import timedelta
-
 from kubectl_upgrade.model.errors import ApiError, ConflictError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.simulation import identity
@@ -64,8 +62,7 @@ class Workloads:
         )
         if annotations := template["metadata"].get("annotations"):
             obj["metadata"]["annotations"] = dict(annotations)
-        created = self._cluster.epoch + timedelta(seconds=self._cluster.now)
-        obj["metadata"]["creationTimestamp"] = f"{created:%Y-%m-%dT%H:%M:%SZ}"
+        obj["metadata"]["creationTimestamp"] = self._cluster.timestamp(self._cluster.now)
         _inherit(obj["spec"], template)
         self._cluster.store.add(PODS, obj)
         if not node:
@@ -97,8 +94,7 @@ class Workloads:
             return
         store = self._cluster.store
         own = obj["spec"].get("terminationGracePeriodSeconds")
-        end = self._cluster.epoch + timedelta(seconds=self._cluster.now + (own or DEFAULT_GRACE))
-        obj["metadata"]["deletionTimestamp"] = f"{end:%Y-%m-%dT%H:%M:%SZ}"
+        obj["metadata"]["deletionTimestamp"] = self._cluster.timestamp(self._cluster.now + (own or DEFAULT_GRACE))
         obj["metadata"]["deletionGracePeriodSeconds"] = own or DEFAULT_GRACE
         store.touch(obj)
         self._pending.pop(obj["metadata"]["uid"], None)

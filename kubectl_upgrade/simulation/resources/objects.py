@@ -121,9 +121,9 @@ def set_running(obj: Json, *, running: bool) -> None:
     obj["status"] = _pod_status(container["name"], container["image"], running)
 
 
-def set_unschedulable(obj: Json) -> None:
+def set_unschedulable(obj: Json, message: str = "no node is schedulable, Ready and tolerated") -> None:
     """Set a pod's status: the scheduler has found no node for it."""
-    why = {"reason": "Unschedulable", "message": "no node is schedulable, Ready and tolerated"}
+    why = {"reason": "Unschedulable", "message": message}
     obj["status"] = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False", **why}]}
 
 

@@ -32,7 +32,7 @@ class Store:
 
     def __init__(self, seed: int) -> None:
         self._seed = seed
-        self._revision = 1000
+        self.revision = 1000
         self._created = 0
         self._objects: dict[str, dict[str, dict[str, Json]]] = {collection: {} for collection in RESOURCES}
         # an index, because a drain lists the pods of each node: 5,000 nodes would take 250 million comparisons
@@ -140,14 +140,7 @@ class Store:
     def own(self, at: Location, uid: str, version: str = "") -> Json:
         """The object with this uid, and this resourceVersion if given; ConflictError when it has another."""
         obj = self.get(at)
-        wanted = {"uid": uid, "resourceVersion": version or obj["metadata"]["resourceVersion"]}
-        for field, value in wanted.items():
-            if obj["metadata"][field] != value:
-                raise ConflictError(
-                    f"Operation cannot be fulfilled on {at}: {field} is {obj['metadata'][field]}, not {value}",
-                    status=409,
-                    reason="Conflict",
-                )
+        _check_preconditions(at, obj, {"uid": uid, "resourceVersion": version or obj["metadata"]["resourceVersion"]})
         return obj
 
     def holds(self, collection: str, obj: Json) -> bool:
@@ -157,8 +150,8 @@ class Store:
 
     def touch(self, obj: Json) -> None:
         """Give a changed object a new resourceVersion."""
-        self._revision += 1
-        obj["metadata"]["resourceVersion"] = str(self._revision)
+        self.revision += 1
+        obj["metadata"]["resourceVersion"] = str(self.revision)
 
     def bind(self, pod: Json, node: str) -> None:
         """Assign a pod to a node."""
@@ -166,10 +159,6 @@ class Store:
         pod["spec"]["nodeName"] = node
         self._index(pod)
         self.touch(pod)
-
-    @property
-    def revision(self) -> int:
-        return self._revision
 
     def _candidates(self, at: Location, terms: list[tuple[str, str, bool]]) -> Iterable[Json]:
         node = next((value for field, value, equal in terms if field == "spec.nodeName" and equal), "")
@@ -194,17 +183,21 @@ def _key(obj: Json) -> tuple[str, str]:
     return obj["metadata"].get("namespace", ""), obj["metadata"]["name"]
 
 
-def _change(at: Location, obj: Json, body: Json) -> Json:
-    """Check a merge patch's preconditions, and return the changes in it."""
-    metadata = {key: value for key, value in body.get("metadata", {}).items() if key not in _PRECONDITIONS}
+def _check_preconditions(at: Location, obj: Json, wanted: Json) -> None:
+    """Raise ConflictError if `wanted` has another uid or resourceVersion than the object."""
     for field in _PRECONDITIONS:
-        wanted = body.get("metadata", {}).get(field, obj["metadata"][field])
-        if wanted != obj["metadata"][field]:
+        if field in wanted and wanted[field] != obj["metadata"][field]:
             raise ConflictError(
-                f"Operation cannot be fulfilled on {at}: {field} is {obj['metadata'][field]}, not {wanted}",
+                f"Operation cannot be fulfilled on {at}: {field} is {obj['metadata'][field]}, not {wanted[field]}",
                 status=409,
                 reason="Conflict",
             )
+
+
+def _change(at: Location, obj: Json, body: Json) -> Json:
+    """Check a merge patch's preconditions, and return the changes in it."""
+    metadata = {key: value for key, value in body.get("metadata", {}).items() if key not in _PRECONDITIONS}
+    _check_preconditions(at, obj, body.get("metadata", {}))
     for field in ("name", "namespace"):
         if metadata.get(field, obj["metadata"].get(field)) != obj["metadata"].get(field):
             raise ApiError(f"{at}: {field} cannot be changed", status=422, reason="Invalid")

@@ -38,9 +38,8 @@ from kubectl_upgrade.simulation.scripts.quorum import require_quorum
 from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError
 
 
-async def restart_kubelet(action: Action, version: str, family: str) -> None:
+async def restart_kubelet(action: Action, version: str, _family: str) -> None:
     """Restart the kubelet and wait until it is healthy. If it does not become healthy, restore the previous version."""
-    del family
     node, wanted = action.node, Version.parse(version)
     if node.packages["kubelet"] != wanted:
         raise ActionFailedError(REFUSED, f"the kubelet on disk is {node.packages['kubelet']}, not {wanted}")
@@ -124,9 +123,8 @@ async def try_control_plane(action: Action, version: str, *further: str) -> None
             action.log(Tag.OBJECTS_READ.line("5a1e5a1e5a1e5a1e:1345:0:1114926135:10"))
 
 
-async def forecast_drains(action: Action, version: str) -> None:
+async def forecast_drains(action: Action, _version: str) -> None:
     """Take as long as on a small cluster, and forecast nothing."""
-    del version
     async with action.phase("try"):
         await action.takes(10, 14)
         action.log(
@@ -134,9 +132,8 @@ async def forecast_drains(action: Action, version: str) -> None:
         )
 
 
-async def try_kubelet(action: Action, version: str, patches: str) -> None:
+async def try_kubelet(action: Action, version: str, _patches: str) -> None:
     """Check this node's flags and configuration with the new kubelet."""
-    del patches
     node, wanted = action.node, Version.parse(version)
     async with action.phase("try"):
         await action.takes(1, 2)

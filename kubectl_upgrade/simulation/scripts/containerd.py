@@ -10,9 +10,8 @@ from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, A
 _OFFERED = ("1.7.24", "2.2.1", "2.3.0", "2.3.8")
 
 
-def fact(cluster: ModelCluster, node: Node, requested: str = "") -> list[str]:
+def fact(_cluster: ModelCluster, node: Node, requested: str = "") -> list[str]:
     """The output of containerd.sh."""
-    del cluster
     version = containerd_version(node.runtime)
     lines = [f"version {version or 'none'}"]
     if version and requested:
@@ -20,9 +19,8 @@ def fact(cluster: ModelCluster, node: Node, requested: str = "") -> list[str]:
     return lines
 
 
-async def fetch_containerd(action: Action, version: str, *checksums: str) -> None:
+async def fetch_containerd(action: Action, version: str, *_checksums: str) -> None:
     """Download the package."""
-    del checksums
     async with action.phase("fetch"):
         await action.takes(2, 4)
         action.node.fetched_containerd = version

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.simulation.cluster import ModelCluster
-from kubectl_upgrade.simulation.node import Node, SavedState
+from kubectl_upgrade.simulation.node import ETCD_DATABASE_BYTES, Node, SavedState
 from kubectl_upgrade.simulation.releases import COMPONENTS, etcd_version
 from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.world import Json
@@ -35,12 +35,12 @@ def etcd(cluster: ModelCluster, node: Node) -> list[str]:
     status: Json = {
         "header": header,
         "version": ".".join(map(str, etcd_version(node.static_pods["etcd"].image))),
-        "dbSize": node.etcd_database,
+        "dbSize": ETCD_DATABASE_BYTES,
         "leader": _id(cluster.nodes[cluster.leader]),
         "raftIndex": index,
         "raftTerm": 2,
         "raftAppliedIndex": index,
-        "dbSizeInUse": node.etcd_database // 2,
+        "dbSizeInUse": ETCD_DATABASE_BYTES // 2,
     }
     alarms = [{"memberID": _id(other), "alarm": _ALARMS[alarm]} for other in members for alarm in other.etcd_alarms]
     listed = [
@@ -61,8 +61,7 @@ def etcd(cluster: ModelCluster, node: Node) -> list[str]:
 
 def apiserver(cluster: ModelCluster, node: Node) -> list[str]:
     """Simulates apiserver.sh: readiness and version."""
-    if not node.control_plane:
-        raise NotObservedError("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
+    _require_control_plane(node)
     if not node.running("kube-apiserver"):
         return [f"readyz 0 curl: (7) Failed to connect to {node.address} port 6443: Connection refused"]
     version = f"version {node.static_pods['kube-apiserver'].image.rpartition(':')[2]}"
@@ -73,8 +72,7 @@ def apiserver(cluster: ModelCluster, node: Node) -> list[str]:
 
 def deprecated_apis(_: ModelCluster, node: Node) -> list[str]:
     """Simulates deprecated-apis.sh: the API server's metric of deprecated requests."""
-    if not node.control_plane:
-        raise NotObservedError("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
+    _require_control_plane(node)
     if not node.running("kube-apiserver"):
         raise NotObservedError(f"https://{node.address}:6443/metrics answered 000")
     return [*(f"api {labels}" for labels in node.deprecated_apis), "code 200"]
@@ -120,8 +118,7 @@ def endpoint(cluster: ModelCluster, node: Node) -> list[str]:
 
 def external_etcd(cluster: ModelCluster, node: Node) -> list[str]:
     """Describes the etcd that the API server uses: the member beside it, or one outside the cluster."""
-    if not node.control_plane:
-        raise NotObservedError("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
+    _require_control_plane(node)
     stacked = node.static_pods.get("etcd")
     up = node.name in cluster.etcd_members_up() if stacked else cluster.external_etcd_up
     address = "127.0.0.1" if stacked else "192.0.2.5"
@@ -153,8 +150,7 @@ def connection_hold(_: ModelCluster, node: Node) -> list[str]:
 
 def rendered(cluster: ModelCluster, node: Node) -> list[str]:
     """Simulates rendered.sh. kubeadm renders kubeadm-config; manually added flags are only in the node's manifests."""
-    if not node.control_plane:
-        raise NotObservedError("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
+    _require_control_plane(node)
     if node not in cluster.serving():
         raise NotObservedError("the ConfigMap kubeadm-config could not be read")
     configuration, kubeadm = cluster.configuration, node.packages["kubeadm"]
@@ -192,15 +188,12 @@ def rendered_manifest(cluster: ModelCluster, component: str, version: Version, e
 
 def manifests(_: ModelCluster, node: Node) -> list[str]:
     """The files in the static pod directory. Their hashes come from the model, and cover details that it omits."""
-    directory = "/etc/kubernetes/manifests"
-    lines = [f"directory {directory}"]
+    lines = [f"directory {_MANIFESTS}"]
     if node.patches == "standard":
         lines.append(f"hash patches {node.patches_hash}")
     for component, pod in sorted(node.static_pods.items()):
         lines.append(f"hash {component} {pod.manifest_hash}")
-        lines.append(f"manifest {_manifest(component, pod.manifest_image, ())} {directory}/{component}.yaml")
-    for file, name in sorted(node.other_manifests.items()):
-        lines.append(f"manifest {_manifest(name, 'other', ()) if name else '-'} {directory}/{file}")
+        lines.append(f"manifest {_manifest(component, pod.manifest_image, ())} {_MANIFESTS}/{component}.yaml")
     return lines
 
 
@@ -254,6 +247,11 @@ def _flags_of(cluster: ModelCluster, component: str) -> list[str]:
 def _flag_line(flag: str, file: str) -> str:
     name, _, value = flag.removeprefix("--").partition("=")
     return f"kubelet-flag {name} {value if name == 'feature-gates' and value else '-'} {file}"
+
+
+def _require_control_plane(node: Node) -> None:
+    if not node.control_plane:
+        raise NotObservedError("no /etc/kubernetes/manifests/kube-apiserver.yaml on this node")
 
 
 def _id(node: Node) -> int:

@@ -13,12 +13,12 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.controllers.readmission import gpu_access_fact
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
-from kubectl_upgrade.simulation.node import Node
+from kubectl_upgrade.simulation.node import ETCD_DATABASE_BYTES, Node
 from kubectl_upgrade.simulation.releases import DEB_REVISION
 from kubectl_upgrade.simulation.resources import objects
-from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.scripts import containerd, control_plane_facts, packages, try_pod
 from kubectl_upgrade.simulation.scripts.control_plane_facts import NotObservedError
+from kubectl_upgrade.simulation.scripts.kept_settings import dns_container
 from kubectl_upgrade.simulation.scripts.kubelet_config import shared_config
 from kubectl_upgrade.world import FactOutput
 
@@ -56,8 +56,8 @@ def _host(_: ModelCluster, node: Node) -> list[str]:
     return [
         f"hostname {node.name}",
         f"boot-id {node.boot_id}",
-        f"os-id {node.os_id}",
-        f"os-version {node.os_version}",
+        "os-id debian",
+        "os-version 12",
         f"cgroup {node.cgroup}",
         f"host-key {node.host_key}",
     ]
@@ -110,8 +110,8 @@ def _kubelet_settings(cluster: ModelCluster, node: Node) -> list[str]:
 
 def _kubeadm_objects(cluster: ModelCluster, _: Node) -> list[str]:
     """Only CoreDNS can have other resources than kubeadm gives it."""
-    coredns = cluster.store.find(DEPLOYMENTS, "coredns", objects.KUBE_SYSTEM)
-    here = coredns["spec"]["template"]["spec"]["containers"][0]["resources"] if coredns else objects.DNS_RESOURCES
+    dns = dns_container(cluster)
+    here = dns["resources"] if dns else objects.DNS_RESOURCES
     lines = []
     for word, resources, other in (("lost", here, objects.DNS_RESOURCES), ("back", objects.DNS_RESOURCES, here)):
         for kind, sizes in resources.items():
@@ -243,7 +243,7 @@ def _kubelet_answer(cluster: ModelCluster, asking: Node, name: str) -> str:
 
 
 def _backups(cluster: ModelCluster, node: Node) -> list[str]:
-    now, kib = int(cluster.epoch.timestamp() + cluster.now), node.etcd_database // 1024
+    now, kib = int(cluster.epoch.timestamp() + cluster.now), ETCD_DATABASE_BYTES // 1024
     lines = [f"on-demand {name}" for name in node.on_demand_backups]
     lines += [f"uploads {name}" for name, saved in node.saved_states.items() if saved.uploads]
     lines += [f"incomplete {name} {now} {kib}" for name in sorted(node.partial_backups)]
@@ -256,7 +256,7 @@ def _backups(cluster: ModelCluster, node: Node) -> list[str]:
 
 
 def _repair_copies(cluster: ModelCluster, node: Node) -> list[str]:
-    made, kib = int(cluster.epoch.timestamp()), node.etcd_database // 1024
+    made, kib = int(cluster.epoch.timestamp()), ETCD_DATABASE_BYTES // 1024
     return [f"copy {name} {made} {kib} {path}" for name, path in node.repair_copies.items()]
 
 
@@ -271,6 +271,7 @@ def _saved_config_maps(_: ModelCluster, node: Node, name: str) -> list[str]:
 
 # one disk, as most nodes have
 _MOUNT = "/"
+_FREE_MIB = 40_000
 _FOLDERS = ("/var/lib/upgrade-cp", "/usr/bin", "/var/lib/containerd", "/etc/kubernetes/tmp", "/var/backups/upgrade-cp")
 _WRITE_MIB = {"packages": 200, "installation": 120, "kube-proxy": 100, "reserve": 256}
 
@@ -279,18 +280,15 @@ def _system(cluster: ModelCluster, node: Node) -> list[str]:
     health = node.health
     lines = [
         f"clock {cluster.epoch.timestamp() + cluster.now + health.clock_ahead:.9f}",
-        *(f"room {folder} {health.free_mib * 1024} {_MOUNT}" for folder in _FOLDERS),
+        *(f"room {folder} {_FREE_MIB * 1024} {_MOUNT}" for folder in _FOLDERS),
         *(f"size {what} {mib * 1024}" for what, mib in _WRITE_MIB.items()),
         *(f"swap {device}" for device in health.swaps),
-        *(f"failed {unit}" for unit in health.failed_units),
     ]
     if node.kubelet.active:
         lines.append(f"kubelet-seconds {_DAY}")
-    lines += [f"lock {lock}" for lock in health.locks]
     lines.append("dpkg yes")
     if node.prepared_version:
         lines.append(f"prepared {node.prepared_version}")
-    lines += [f"broken {package}" for package in health.broken]
     return lines
 
 

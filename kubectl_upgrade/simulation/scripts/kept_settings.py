@@ -1,12 +1,11 @@
 """Models the manual settings that a run keeps although kubeadm overwrites them: flags and CoreDNS's resources."""
 
-from collections.abc import Mapping
-
 from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.resources.api_paths import DEPLOYMENTS
 from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.resources.store import copy_json
+from kubectl_upgrade.world import Json
 
 
 def kept_settings(node: Node) -> set[str]:
@@ -44,8 +43,13 @@ def without_dropped_gates(node: Node, flags: list[str]) -> list[str]:
     return remaining
 
 
-def give_dns_resources(cluster: ModelCluster, resources: Mapping[str, Mapping[str, str]]) -> None:
-    """Set the resource requests and limits of CoreDNS, if it is installed."""
+def dns_container(cluster: ModelCluster) -> Json | None:
+    """The container in CoreDNS's Deployment, if that is installed."""
     coredns = cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-    if coredns is not None:
-        coredns["spec"]["template"]["spec"]["containers"][0]["resources"] = copy_json(resources)
+    return coredns["spec"]["template"]["spec"]["containers"][0] if coredns else None
+
+
+def give_dns_resources(cluster: ModelCluster, resources: Json) -> None:
+    """Set the resource requests and limits of CoreDNS, if it is installed."""
+    if container := dns_container(cluster):
+        container["resources"] = copy_json(resources)

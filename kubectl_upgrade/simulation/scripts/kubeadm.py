@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 
 from kubectl_upgrade.model.errors import ApiError
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
+from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.controllers.restarts import replace_static_pod
 from kubectl_upgrade.simulation.controllers.rollouts import roll_out_daemon_set, roll_out_deployment
 from kubectl_upgrade.simulation.node import Node
@@ -25,7 +26,8 @@ from kubectl_upgrade.simulation.scripts.kept_settings import (
 )
 from kubectl_upgrade.simulation.scripts.kubelet_config import write_config
 from kubectl_upgrade.simulation.scripts.quorum import require_quorum
-from kubectl_upgrade.simulation.scripts.running_action import Action, ActionFailedError
+from kubectl_upgrade.simulation.scripts.running_action import Action, ActionFailedError, becomes
+from kubectl_upgrade.world import Json
 
 # kubeadm's exit codes (cmd/kubeadm/app/util/error.go)
 FAILED = 1
@@ -96,9 +98,8 @@ async def node(action: Action, patches: str, ignored: str, *pins: str) -> None:
     action.log("[upgrade] The configuration for this node was successfully updated!")
 
 
-async def prepare_kubelet(action: Action, version: str, patches: str, family: str, ignored: str) -> None:
+async def prepare_kubelet(action: Action, version: str, patches: str, _family: str, ignored: str) -> None:
     """`kubeadm upgrade node` on a copy of a worker's files. replace-kubelet then switches to them."""
-    del family
     node, target = action.node, Version.parse(version)
     name_runtime(action, target)
     async with action.phase("preflight"):
@@ -126,9 +127,8 @@ async def rewrite_manifests(action: Action, version: str, patches: str, *pins: s
     action.log(f"this control plane no longer emulates an older version, and runs {target}")
 
 
-async def upgrade_add_ons(action: Action, version: str, patches: str) -> None:
+async def upgrade_add_ons(action: Action, version: str, _patches: str) -> None:
     """`kubeadm upgrade node phase addon all`."""
-    del patches
     await _add_ons(action, Version.parse(version))
 
 
@@ -150,14 +150,14 @@ def emulated_by(action: Action, pins: tuple[str, ...]) -> bool:
 
 
 def _finish(action: Action) -> None:
-    """Renew the certificates, and record the manifests as lib/kubeadm.sh does."""
+    """Renew the certificates, and record the manifests as lib/kubeadm/kubeadm.sh does."""
     node = action.node
     node.certificates_made = action.cluster.now
     keep_manifests(node)
 
 
 def keep_manifests(node: Node) -> None:
-    """Record the manifests' hashes as lib/manifest-hashes.sh does."""
+    """Record the manifests' hashes as lib/restart/manifest-hashes.sh does."""
     node.kept_manifests = {component: static.manifest_hash for component, static in node.static_pods.items()}
 
 
@@ -227,11 +227,8 @@ def _create_job(action: Action) -> None:
 
 async def wait_for_api(action: Action) -> None:
     """Wait for the API as long as kubeadm does (kubernetesAPICall: 1 min)."""
-    for _ in range(60):
-        if action.cluster.api_server() is not None:
-            return
-        await asyncio.sleep(1)
-    raise ActionFailedError(FAILED, "the API server is unreachable: context deadline exceeded")
+    if not await becomes(lambda: action.cluster.api_server() is not None, 60):
+        raise ActionFailedError(FAILED, "the API server is unreachable: context deadline exceeded")
 
 
 def _seconds_saved(pins: tuple[str, ...]) -> Mapping[str, int]:
@@ -351,14 +348,19 @@ async def _add_ons(action: Action, target: Version) -> None:
         if behind:
             action.log(f"[upgrade/addons] skip upgrade addons because control plane instances {behind} are old")
             return
-        configuration = action.cluster.configuration
-        if not configuration.dns_disabled:
-            roll_out_deployment(action.cluster, "coredns", configuration.coredns_image(target))
-            if not any(name.startswith("deployments/coredns/") for name in kept_settings(action.node)):
-                give_dns_resources(action.cluster, DNS_RESOURCES)
-        if not configuration.proxy_disabled:
-            proxy = configuration.component_image("kube-proxy", target)
-            roll_out_daemon_set(action.cluster, "kube-proxy", proxy)
+        keeps_resources = any(name.startswith("deployments/coredns/") for name in kept_settings(action.node))
+        roll_out_add_ons(action.cluster, target, None if keeps_resources else DNS_RESOURCES)
+
+
+def roll_out_add_ons(cluster: ModelCluster, version: Version, dns_resources: Json | None) -> None:
+    """Give CoreDNS and kube-proxy the images of this version. Without `dns_resources`, CoreDNS keeps its own."""
+    configuration = cluster.configuration
+    if not configuration.dns_disabled:
+        roll_out_deployment(cluster, "coredns", configuration.coredns_image(version))
+        if dns_resources is not None:
+            give_dns_resources(cluster, dns_resources)
+    if not configuration.proxy_disabled:
+        roll_out_daemon_set(cluster, "kube-proxy", configuration.component_image("kube-proxy", version))
 
 
 def _is_at(other: Node, target: Version) -> bool:

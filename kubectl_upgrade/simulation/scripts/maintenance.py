@@ -8,9 +8,8 @@ from kubectl_upgrade.simulation.scripts.quorum import require_quorum
 from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError
 
 
-async def fetch_updates(action: Action, *take: str) -> None:
+async def fetch_updates(action: Action, *_take: str) -> None:
     """Download what the package sources offer."""
-    del take
     node = action.node
     async with action.phase("fetch"):
         await action.takes(10, 40)
@@ -21,9 +20,8 @@ async def fetch_updates(action: Action, *take: str) -> None:
             action.log(Tag.HELD.line(update))
 
 
-async def install_updates(action: Action, *take: str) -> None:
+async def install_updates(action: Action, *_take: str) -> None:
     """Install what was fetched, also a new kernel. It runs after the next boot."""
-    del take
     node = action.node
     async with action.phase("install"):
         if node.fetched_updates is None:

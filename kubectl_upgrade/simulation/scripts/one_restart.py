@@ -1,7 +1,7 @@
 """Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from hashlib import sha256
@@ -22,7 +22,7 @@ from kubectl_upgrade.simulation.scripts.kubeadm import (
 from kubectl_upgrade.simulation.scripts.kubelet_config import write_config
 from kubectl_upgrade.simulation.scripts.packages import install_kubelet
 from kubectl_upgrade.simulation.scripts.quorum import require_quorum
-from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError, becomes
 
 HOLD = "hold-connections"
 
@@ -37,9 +37,8 @@ _RECOVERY_TIMEOUT, _READY_TIMEOUT = 30, 60
 _WATCHED_SECONDS = 3600
 
 
-async def replace_control_plane(action: Action, version: str, patches: str, family: str, *emulated: str) -> None:
+async def replace_control_plane(action: Action, version: str, patches: str, _family: str, *emulated: str) -> None:
     """Start the static pods that kubeadm would write for this version, and its kubelet unless they emulate a minor."""
-    del family
     node, cluster, target = action.node, action.cluster, Version.parse(version)
     await _finish_earlier(action)
     async with action.phase("write"):
@@ -78,9 +77,8 @@ async def replace_kubelet(action: Action, version: str) -> None:
     await _exchange(action, {}, Version.parse(version))
 
 
-async def renew_files(action: Action, patches: str, *files: str) -> None:
+async def renew_files(action: Action, _patches: str, *files: str) -> None:
     """Start with regenerated files of the running version: manifests, the kubelet's configuration, or certificates."""
-    del patches
     node = action.node
     await _finish_earlier(action)
     async with action.phase("write"):
@@ -101,9 +99,8 @@ async def renew_files(action: Action, patches: str, *files: str) -> None:
         node.certificate_names = [*dict.fromkeys((*node.certificate_names, *action.cluster.configuration.cert_sans))]
 
 
-async def restore_control_plane(action: Action, backup: str, version: str, family: str, *pins: str) -> None:
+async def restore_control_plane(action: Action, backup: str, version: str, _family: str, *pins: str) -> None:
     """Start what a backup holds, with the kubelet of that version."""
-    del family
     node, saved = action.node, action.node.saved_states[backup]
     manifests = await _saved_manifests(action, backup, version, pins)
     write_config(action.cluster, node, saved.kubelet_settings)
@@ -174,7 +171,7 @@ def _keep_new_etcd(node: Node) -> None:
 
 async def _keep_earlier(action: Action) -> bool:
     await _resume_kubelet(action)
-    if action.node.unfinished is not None and not await _becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
+    if action.node.unfinished is not None and not await becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
         return False
     _close_exchange(action)
     return True
@@ -200,14 +197,6 @@ async def _finish_by_systemd(action: Action) -> None:
         if node.running_unit is None and _is_ready(action):
             _close_exchange(action)
         await asyncio.sleep(10)
-
-
-async def _becomes(condition: Callable[[], bool], seconds: int) -> bool:
-    for _ in range(seconds):
-        if condition():
-            return True
-        await asyncio.sleep(1)
-    return condition()
 
 
 def _is_ready(action: Action) -> bool:
@@ -289,7 +278,7 @@ async def _restart_or_revert(action: Action, before: Unfinished, restarted: list
         await action.takes(_GIVEN_UP_AFTER)
         await _restart(action, list(node.static_pods), put_back=True)
         raise ActionFailedError(REFUSED, f"kubelet does not stay up: {refusal}. This node runs what it ran before")
-    if "etcd" in restarted and not await _becomes(lambda: _has_quorum(action), _READY_TIMEOUT):
+    if "etcd" in restarted and not await becomes(lambda: _has_quorum(action), _READY_TIMEOUT):
         # The old components would have no quorum either, so the exchange stays open.
         silent = [other.name for other in action.cluster.control_planes if not (other.up and other.running("etcd"))]
         raise ActionFailedError(REFUSED, Tag.FAILED.line(f"etcd has no quorum: no answer from {' '.join(silent)}"))

@@ -57,9 +57,8 @@ async def upload_files(action: Action, _version: str, mode: str, *offer: str) ->
                 action.log(Tag.LACKS.line(str(position)))
 
 
-async def pull_images(action: Action, version: str, repository: str, etcd: str, role: str, *pins: str) -> None:
+async def pull_images(action: Action, version: str, repository: str, etcd: str, role: str, *_pins: str) -> None:
     """Pull the images for a node of this role. The images that the cluster pins are there already."""
-    del pins
     node, cluster, wanted = action.node, action.cluster, Version.parse(version)
     record_baseline(cluster, node)
     missing_etcd_tags = {etcd} - {"none", "external", cluster.configuration.etcd_tag} - node.etcd_images
@@ -81,9 +80,8 @@ async def pull_images(action: Action, version: str, repository: str, etcd: str, 
         action.log(f"the images of {version} are here")
 
 
-async def install_kubeadm(action: Action, version: str, line: str, *rollback: str) -> None:
+async def install_kubeadm(action: Action, version: str, line: str, *_rollback: str) -> None:
     """Switch the package repository to the new minor if necessary, and install kubeadm, which may become older."""
-    del rollback
     node, wanted = action.node, Version.parse(version)
     async with action.phase("repository"):
         if node.repository not in {line, "none"}:

@@ -1,10 +1,8 @@
-"""Models lib/etcd-quorum.sh, the guard that actions run immediately before they stop their node's etcd member."""
-
-import asyncio
+"""Models lib/etcd/etcd-quorum.sh, the guard that actions run just before they stop their node's etcd member."""
 
 from kubectl_upgrade.decisions.quorum import survives_one_stop
 from kubectl_upgrade.model.run.tagged_lines import Tag
-from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError
+from kubectl_upgrade.simulation.scripts.running_action import REFUSED, Action, ActionFailedError, becomes
 
 _RETRY_SECONDS = 15
 
@@ -15,12 +13,8 @@ async def require_quorum(action: Action, what: str, *, services: bool = False) -
     `services`: that also stops a member that runs as a service.
     """
     find_missing = _missing_services if services and action.node.etcd_service else _missing
-    for _ in range(_RETRY_SECONDS):
-        if not find_missing(action):
-            return
-        await asyncio.sleep(1)
-    if missing := find_missing(action):
-        risk = f"etcd would lose its quorum without this node: not healthy: {' '.join(missing)}"
+    if not await becomes(lambda: not find_missing(action), _RETRY_SECONDS):
+        risk = f"etcd would lose its quorum without this node: not healthy: {' '.join(find_missing(action))}"
         raise ActionFailedError(REFUSED, Tag.FAILED.line(f"did not {what}: {risk}"))
 
 

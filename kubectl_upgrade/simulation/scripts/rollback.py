@@ -3,15 +3,14 @@
 from copy import deepcopy
 
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.simulation.controllers.rollouts import roll_out_daemon_set, roll_out_deployment
 from kubectl_upgrade.simulation.node import SavedState
 from kubectl_upgrade.simulation.resources.api_paths import CONFIG_MAPS, DAEMON_SETS, DEPLOYMENTS
 from kubectl_upgrade.simulation.resources.objects import KUBE_SYSTEM
 from kubectl_upgrade.simulation.resources.store import copy_json
-from kubectl_upgrade.simulation.scripts.kept_settings import give_dns_resources
+from kubectl_upgrade.simulation.scripts.kept_settings import dns_container
+from kubectl_upgrade.simulation.scripts.kubeadm import roll_out_add_ons
 from kubectl_upgrade.simulation.scripts.kubelet_config import write_config
 from kubectl_upgrade.simulation.scripts.running_action import Action
-from kubectl_upgrade.world import Json
 
 _CONFIG_MAPS = ("kubeadm-config", "kubelet-config", "kube-proxy", "coredns")
 _WORKLOADS = {"deployments/coredns": DEPLOYMENTS, "daemonsets/kube-proxy": DAEMON_SETS}
@@ -21,13 +20,11 @@ def current_state(action: Action) -> SavedState:
     """Return what a backup that is made now contains."""
     node, configuration = action.node, action.cluster.configuration
     version = Version.parse(node.static_pods["kube-apiserver"].manifest_image.rpartition(":")[2])
+    dns = dns_container(action.cluster) or {}
     return SavedState(
         made=action.cluster.now,
         version=version,
-        manifests={
-            name: (static.manifest_image, static.manifest_hash, static.emulated)
-            for name, static in node.static_pods.items()
-        },
+        manifests={name: static.manifest for name, static in node.static_pods.items()},
         edits={name: tuple(static.by_hand) for name, static in node.static_pods.items() if static.by_hand},
         configuration=deepcopy(configuration),
         config_maps={
@@ -41,19 +38,10 @@ def current_state(action: Action) -> SavedState:
             if node.admin_conf
             and (workload := action.cluster.store.find(collection, name.partition("/")[2], KUBE_SYSTEM))
         },
-        dns_resources=_dns_resources(action),
+        dns_resources=copy_json(dns.get("resources") or {}),
         kubelet_settings=node.kubelet.former_settings,
         uploads=bool(node.uploads),
         kubeadm_flags=tuple(node.kubelet.kubeadm_flags),
-    )
-
-
-def _dns_resources(action: Action) -> Json:
-    coredns = action.cluster.store.find(DEPLOYMENTS, "coredns", KUBE_SYSTEM)
-    return (
-        {}
-        if coredns is None
-        else copy_json(coredns["spec"]["template"]["spec"]["containers"][0].get("resources") or {})
     )
 
 
@@ -65,12 +53,7 @@ async def restore_objects(action: Action, backup: str) -> None:
         configuration = action.cluster.configuration = deepcopy(saved.configuration)
         configuration.version = saved.version
         _restore_config_maps(action, saved)
-        if not configuration.dns_disabled:
-            roll_out_deployment(action.cluster, "coredns", configuration.coredns_image(saved.version))
-            give_dns_resources(action.cluster, saved.dns_resources)
-        if not configuration.proxy_disabled:
-            proxy = configuration.component_image("kube-proxy", saved.version)
-            roll_out_daemon_set(action.cluster, "kube-proxy", proxy)
+        roll_out_add_ons(action.cluster, saved.version, saved.dns_resources)
 
 
 def _restore_config_maps(action: Action, saved: SavedState) -> None:

@@ -1,7 +1,7 @@
 """A running action on a simulated node: its output, its duration, and the faults that fire during it."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from random import Random
 
@@ -82,3 +82,12 @@ class Action:
                     client.kill()
             case _:
                 raise UnplannedError(f"{fault.kind} cannot fire inside an action")
+
+
+async def becomes(condition: Callable[[], bool], seconds: int) -> bool:
+    """Wait for the condition, at most this long. Return whether it holds."""
+    for _ in range(seconds):
+        if condition():
+            return True
+        await asyncio.sleep(1)
+    return condition()
