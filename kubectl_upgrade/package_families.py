@@ -13,25 +13,17 @@ class Family:
     file_format: str
     """what nodes download: `deb`"""
 
-    @property
-    def fetch_packages(self) -> str:
-        """The action that downloads what the other two install. It leaves the new kubeadm as `kubeadm` in the run's
-        directory, and changes nothing else on the node.
+    def action(self, step: str) -> str:
+        """The name of the family's action for one of the following steps.
 
-        Its arguments are VERSION (`1.35.4`), LINE (`v1.35`) and optionally `back`, which allows
-        downgrades. A family that can reinstall the previous kubelet is listed in `lib/kubelet-revert.sh`.
+        - `fetch-packages` downloads what the other two install. It leaves the new kubeadm as `kubeadm` in the run's
+          directory, and changes nothing else on the node. Its arguments are VERSION (`1.35.4`), LINE (`v1.35`) and
+          optionally `back`, which allows downgrades. A family that can reinstall the previous kubelet is listed in
+          `lib/packages/kubelet-revert.sh`.
+        - `install-kubeadm` installs kubeadm, with the same arguments.
+        - `install-kubelet` installs kubelet, and kubectl where it is installed. Its arguments are VERSION and `back`.
         """
-        return f"{self.name}-fetch-packages"
-
-    @property
-    def install_kubeadm(self) -> str:
-        """The action that installs kubeadm, with the same arguments."""
-        return f"{self.name}-install-kubeadm"
-
-    @property
-    def install_kubelet(self) -> str:
-        """The action that installs kubelet, and kubectl where it is installed; its arguments are VERSION and `back`."""
-        return f"{self.name}-install-kubelet"
+        return f"{self.name}-{step}"
 
 
 APT = Family("apt", "deb")  # Debian, Ubuntu and their derivatives

@@ -168,7 +168,7 @@ class Step:
     UNDO: ClassVar[str | None]
     """a description of how it is undone; None if it cannot be, or if there is nothing to undo (WAITS)"""
     WAITS: ClassVar[bool]
-    """changes nothing, and runs again whenever a run is resumed"""
+    """its WORK is `waits`: it changes nothing, and runs again whenever a run is resumed"""
     BEFORE_ACTIONS: ClassVar[bool]
     """an API step that prepares the target's actions: a resumed run skips it once those are done"""
     UNTIL: ClassVar[str]
@@ -245,13 +245,12 @@ def step[S: Step](  # noqa: PLR0913 - one argument for each attribute of Step
     *,
     work: Work,
     seconds: int | tuple[int, int],
-    restarts: Collection[Restarted],
-    software: Software,
     requires: type[Step] | None,
-    changes: Collection[Pinned],
+    restarts: Collection[Restarted] | None = None,
+    software: Software | None = None,
+    changes: Collection[Pinned] | None = None,
     on: str = "node",
     undo: str | None = None,
-    waits: bool = False,
     before_actions: bool = False,
     until: str = "",
     optional: bool = False,
@@ -265,8 +264,13 @@ def step[S: Step](  # noqa: PLR0913 - one argument for each attribute of Step
 ) -> Callable[[type[S]], type[S]]:
     """Register a step under its class's name, with dashes: WaitEtcd is `wait-etcd`. Step explains the settings.
 
-    Those without a default decide which safety rules and reports cover the step, so they cannot be omitted.
+    `work`, `seconds`, `requires`, `restarts`, `software` and `changes` decide which safety rules and reports cover the
+    step, so they cannot be omitted. Only a wait or a non-disruptive step omits the last three, because it has none.
     """
+    waits = work == "waits"
+    if not (waits or non_disruptive) and None in (restarts, software, changes):
+        raise TypeError(f"the step {title!r} must declare `restarts`, `software` and `changes`")
+    restarts, software, changes = restarts or (), "none" if software is None else software, changes or ()
     _require_known(title, "work", [work], get_args(Work))
     _require_known(title, "restarts", restarts, get_args(Restarted))
     _require_known(title, "software", [software], get_args(Software))

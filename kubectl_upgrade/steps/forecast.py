@@ -16,10 +16,7 @@ _START_SECONDS = 7200
     "forecast the drains on a copy of the data",
     work="prepare",
     seconds=20,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="not needed: it works on a copy, which is deleted when it ends",
     non_disruptive=True,
 )

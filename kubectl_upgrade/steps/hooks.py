@@ -1,5 +1,6 @@
 """Steps that run the operator's own scripts around a drain or a hop, on the machine that runs `apply`."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import ClassVar, Literal
 
@@ -8,8 +9,6 @@ from kubectl_upgrade.steps.base import Step, step
 from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
 from kubectl_upgrade.steps.effects import Effects, Site, other
 from kubectl_upgrade.steps.run_label import UnmarkNode
-
-_UNDO = "only by your own scripts"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,17 +32,23 @@ class NodeHook(Hook):
     """it runs directly before or after this step"""
 
 
-@step(
-    "run your hook before-drain",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    before_actions=True,
-    undo=_UNDO,
-)
+def _hook[H: Hook](title: str, *, on: str = "node", before_actions: bool = False) -> Callable[[type[H]], type[H]]:
+    """Register a hook. Whatever its script does, the step itself restarts and changes nothing."""
+    return step(
+        title,
+        work="rest",
+        seconds=1,
+        restarts=(),
+        software="none",
+        requires=None,
+        changes=(),
+        on=on,
+        before_actions=before_actions,
+        undo="only by your own scripts",
+    )
+
+
+@_hook("run your hook before-drain", before_actions=True)
 class BeforeDrain(NodeHook):
     """Run your script `before-drain` while the node is still in service, for example to remove it from a load balancer.
     If it fails, the node is not drained.
@@ -52,49 +57,21 @@ class BeforeDrain(NodeHook):
     PLACE = ("before", DrainNode)
 
 
-@step(
-    "run your hook after-drain",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    before_actions=True,
-    undo=_UNDO,
-)
+@_hook("run your hook after-drain", before_actions=True)
 class AfterDrain(NodeHook):
     """Run your script `after-drain` when the node is cordoned and its pods have moved. Nothing else has changed."""
 
     PLACE = ("after", DrainNode)
 
 
-@step(
-    "run your hook before-uncordon",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    undo=_UNDO,
-)
+@_hook("run your hook before-uncordon")
 class BeforeUncordon(NodeHook):
     """Run your script `before-uncordon` when the new kubelet is Ready. If it fails, the node stays cordoned."""
 
     PLACE = ("before", UncordonNode)
 
 
-@step(
-    "run your hook after-uncordon",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    undo=_UNDO,
-)
+@_hook("run your hook after-uncordon")
 class AfterUncordon(NodeHook):
     """Run your script `after-uncordon` when the node is upgraded and schedulable again. The next node waits for it, so
     use it to wait until storage replicas are rebuilt.
@@ -105,34 +82,14 @@ class AfterUncordon(NodeHook):
     timeout_seconds: Seconds = 3600
 
 
-@step(
-    "run your hook before-hop",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    on="cluster",
-    undo=_UNDO,
-)
+@_hook("run your hook before-hop", on="cluster")
 class BeforeHop(Hook):
     """Run your script `before-hop` after the backup and the trial, before the hop changes any node. Use it to upgrade
     an add-on to a release that supports both minors. If it fails, the hop does not start.
     """
 
 
-@step(
-    "run your hook after-hop",
-    work="rest",
-    seconds=1,
-    restarts=(),
-    software="none",
-    requires=None,
-    changes=(),
-    on="cluster",
-    undo=_UNDO,
-)
+@_hook("run your hook after-hop", on="cluster")
 class AfterHop(Hook):
     """Run your script `after-hop` when all nodes of the hop are upgraded. If it fails, the next hop does not start."""
 

@@ -11,6 +11,7 @@ from kubectl_upgrade.steps.components.rollback import FromBackup
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode
 from kubectl_upgrade.steps.restart import OneRestart
+from kubectl_upgrade.steps.software.binaries import PackageStep
 
 type Trait = Callable[[Step], bool]
 
@@ -89,5 +90,6 @@ def actions_run(step: type[Step]) -> tuple[str, ...]:
     """Names of the actions that a step runs: one for each package family, if it installs packages."""
     if step.action is Step.action:
         return ()
-    of_families = (getattr(family, step.ACTION.replace("-", "_"), "") for family in FAMILIES.values())
-    return tuple(filter(None, of_families)) or (step.ACTION,)
+    if issubclass(step, PackageStep):
+        return tuple(family.action(step.NAME) for family in FAMILIES.values())
+    return (step.ACTION,)

@@ -39,11 +39,7 @@ _ROUNDING_SECONDS = 2
     "wait for this node's control plane",
     work="waits",
     seconds=4,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
-    waits=True,
     reads=("apiserver", "components"),
 )
 class WaitControlPlane(Step):
@@ -141,11 +137,7 @@ def _unhealthy(pod: StaticPod, health: Mapping[str, str]) -> str | None:
     "wait until etcd has settled",
     work="waits",
     seconds=1,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
-    waits=True,
     reads=("etcd", "apiserver"),
 )
 class WaitEtcd(Step):
@@ -178,12 +170,8 @@ class WaitEtcd(Step):
     "wait for CoreDNS and kube-proxy",
     work="waits",
     seconds=10,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     on="cluster",
-    waits=True,
     permissions=(
         Permission(verb="get", resource="daemonsets", group="apps", namespace="kube-system", name="kube-proxy"),
         Permission(verb="get", resource="deployments", group="apps", namespace="kube-system", name="coredns"),
@@ -276,12 +264,8 @@ def dns_missing(deployment: Json) -> str | None:
     "wait for RBAC access to kubelet-config",
     work="waits",
     seconds=1,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     on="cluster",
-    waits=True,
     reads=("kubelet-config-access",),
 )
 class WaitKubeletConfigAccess(Step):
@@ -310,11 +294,7 @@ class WaitKubeletConfigAccess(Step):
     "wait for the new kubelet to report Ready",
     work="waits",
     seconds=1,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
-    waits=True,
     reads=("system",),
 )
 class WaitNode(Step):

@@ -11,6 +11,5 @@ from kubectl_upgrade.package_families import FAMILIES
 def test_the_actions_of_every_family_are_in_the_bundle(name: str) -> None:
     family = FAMILIES[name]
     assert name == family.name
-    assert f"actions/{family.fetch_packages}.sh" in node.bundle()
-    assert f"actions/{family.install_kubeadm}.sh" in node.bundle()
-    assert f"actions/{family.install_kubelet}.sh" in node.bundle()
+    for step in ("fetch-packages", "install-kubeadm", "install-kubelet"):
+        assert f"actions/{family.action(step)}.sh" in node.bundle()

@@ -122,11 +122,11 @@ def test_a_step_cannot_omit_what_it_changes():
     assert "secretive" not in REGISTERED
 
 
-@pytest.mark.parametrize("kind", ["waits", "non_disruptive"])
+@pytest.mark.parametrize("kind", [{"work": "waits"}, {"non_disruptive": True}])
 @pytest.mark.parametrize("change", [{"restarts": {"etcd"}}, {"software": "other"}, {"changes": {"kubelet"}}])
 def test_a_step_that_needs_no_gate_cannot_change_its_node(kind, change):
     with pytest.raises(TypeError, match="do something"):
-        step("do something", **DECLARED | change | {kind: True})
+        step("do something", **DECLARED | change | kind)
 
 
 def test_a_step_that_changes_nothing_may_stand_alone():

@@ -23,10 +23,7 @@ _STATIC_PODS: frozenset[Pinned] = frozenset({"apiserver", "controllerManager", "
     "run kubeadm's preflight checks",
     work="kubeadm",
     seconds=5,
-    restarts=(),
-    software="none",
     requires=InstallKubeadm,
-    changes=(),
     non_disruptive=True,
     undo="not needed: it changes nothing",
 )
@@ -48,10 +45,7 @@ class KubeadmPreflight(Step):
     "stage the new files of the control plane",
     work="kubeadm",
     seconds=4,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     non_disruptive=True,
     undo="the staged files are deleted when the run ends",
 )

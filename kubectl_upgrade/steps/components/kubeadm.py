@@ -56,6 +56,16 @@ class KubeadmUpgrade(Step):
             yield from only("if the static pods are not up to date", *restart)
         yield from kubeadm.ETCD_ROLLBACK
 
+    def kubeadm_arguments(self, target: NodeTarget) -> tuple[str, ...]:
+        """The arguments that both actions take."""
+        optional = optional_arguments(
+            grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
+        )
+        return (target.patches, ignored_errors_argument(self.ignore_preflight_errors), *optional)
+
+    def missing_effect(self, host: HostFacts) -> str | None:
+        return older_manifest(host, self.version)
+
 
 @step(
     "kubeadm upgrade apply",
@@ -82,15 +92,8 @@ class KubeadmApply(KubeadmUpgrade):
         yield from self.kubeadm_effects(site)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        args = (str(self.version), target.patches, ignored_errors_argument(self.ignore_preflight_errors))
-        optional = optional_arguments(
-            grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
-        )
         preflight = () if self.repeat_preflight else ("preflight=done",)
-        return Action("kubeadm-apply", (*args, *optional, *preflight), LIMIT_SECONDS)
-
-    def missing_effect(self, host: HostFacts) -> str | None:
-        return older_manifest(host, self.version)
+        return Action("kubeadm-apply", (str(self.version), *self.kubeadm_arguments(target), *preflight), LIMIT_SECONDS)
 
 
 @step(
@@ -110,14 +113,7 @@ class KubeadmNode(KubeadmUpgrade):
         yield from self.kubeadm_effects(site)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        args = (target.patches, ignored_errors_argument(self.ignore_preflight_errors))
-        optional = optional_arguments(
-            grace_seconds=self.apiserver_grace_seconds, nudge=self.nudge_kubelet, emulated=self.emulated
-        )
-        return Action("kubeadm-node", (*args, *optional), LIMIT_SECONDS)
-
-    def missing_effect(self, host: HostFacts) -> str | None:
-        return older_manifest(host, self.version)
+        return Action("kubeadm-node", self.kubeadm_arguments(target), LIMIT_SECONDS)
 
 
 # run by `abort`, because kubeadm may have been interrupted before the preserved settings were restored
@@ -128,10 +124,7 @@ GIVE_BACK = Action("give-settings-back", (), 120)
     "preserve settings that kubeadm would overwrite",
     work="rest",
     seconds=1,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="not needed: it changes nothing",
     non_disruptive=True,
     abort_action=GIVE_BACK.name,
@@ -179,7 +172,7 @@ def optional_arguments(*, grace_seconds: int, nudge: bool, emulated: str = "none
 
 
 def older_manifest(host: HostFacts, version: Version) -> str | None:
-    """Report a static pod manifest whose image is older than the one kubeadm wrote. Workers have no manifests."""
+    """Report a static pod manifest whose image is older than the one kubeadm wrote."""
     if not isinstance(host.manifests, ManifestFiles):
         return None
     for component in CONTROL_PLANE_COMPONENTS:

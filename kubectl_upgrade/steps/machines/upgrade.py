@@ -23,6 +23,19 @@ class Rollout(Step):
     stall_seconds: Seconds = 1800
     """how long the rollout may go without any Machine being updated, becoming ready or being deleted"""
 
+    async def done(self, context: StepContext) -> bool:
+        return await is_rolled_out(context, self.version)
+
+    async def run(self, context: StepContext) -> None:
+        entry = managed_object.entry_of(context)
+        details = f", {entry.replicas} Machines, {entry.strategy}" if isinstance(entry, MachineDeployment) else ""
+        raw = await managed_object.read(context)
+        if raw is not None and spec_version(entry.api, raw) != self.version:
+            await begin_rollout(context, entry.uid, self.version)
+        await managed_object.set_version(context, self.version, details)
+        await RolloutWait(context, self.version, self.timeout_seconds, self.stall_seconds).until_done()
+        await managed_object.forget(context)
+
 
 @step(
     "upgrade the MachineDeployment and wait for its rollout",
@@ -43,12 +56,6 @@ class UpgradeMachineDeployment(Rollout):
     def effects(self, site: Site) -> Effects:
         yield api("patch", "machinedeployments", site.object_name, f"version {self.version}, and a label")
 
-    async def done(self, context: StepContext) -> bool:
-        return await is_rolled_out(context, self.version)
-
-    async def run(self, context: StepContext) -> None:
-        await _roll_out(context, self)
-
 
 @step(
     "upgrade the Cluster's topology and wait for its rollout",
@@ -68,20 +75,3 @@ class UpgradeClusterTopology(Rollout):
 
     def effects(self, site: Site) -> Effects:
         yield api("patch", "clusters", site.object_name, f"version {self.version}, and a label")
-
-    async def done(self, context: StepContext) -> bool:
-        return await is_rolled_out(context, self.version)
-
-    async def run(self, context: StepContext) -> None:
-        await _roll_out(context, self)
-
-
-async def _roll_out(context: StepContext, upgrade: Rollout) -> None:
-    entry = managed_object.entry_of(context)
-    details = f", {entry.replicas} Machines, {entry.strategy}" if isinstance(entry, MachineDeployment) else ""
-    raw = await managed_object.read(context)
-    if raw is not None and spec_version(entry.api, raw) != upgrade.version:
-        await begin_rollout(context, entry.uid, upgrade.version)
-    await managed_object.set_version(context, upgrade.version, details)
-    await RolloutWait(context, upgrade.version, upgrade.timeout_seconds, upgrade.stall_seconds).until_done()
-    await managed_object.forget(context)

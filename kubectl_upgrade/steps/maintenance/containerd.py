@@ -33,10 +33,7 @@ class ContainerdStep(Step):
     "download containerd",
     work="prepare",
     seconds=10,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="the download is deleted when the run ends",
     non_disruptive=True,
 )
@@ -60,10 +57,7 @@ class FetchContainerd(ContainerdStep):
     "test the new containerd with the node's configuration",
     work="prepare",
     seconds=5,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="nothing to undo",
     non_disruptive=True,
 )

@@ -46,10 +46,7 @@ class UpdateStep(Step):
     "download OS updates",
     work="prepare",
     seconds=30,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="the downloads are deleted when the run ends",
     non_disruptive=True,
 )
@@ -125,11 +122,7 @@ class RebootNode(RebootStep):
     "wait for the node and its DaemonSets to recover",
     work="waits",
     seconds=(20, 10),
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
-    waits=True,
     reads=("boot", "apiserver", "reboot"),
 )
 class WaitMachine(Step):

@@ -25,15 +25,17 @@ class PackageStep(Step):
     back: bool = False
     """allow downgrades, for a rollback"""
 
+    def family_action(self, target: NodeTarget, args: tuple[str, ...], limit_seconds: int) -> Action:
+        """The step's action in the node's package family. A last argument `back` allows downgrades."""
+        name = FAMILIES[target.packages].action(self.NAME)
+        return Action(name, (*args, "back") if self.back else args, limit_seconds)
+
 
 @step(
     "download packages",
     work="prepare",
     seconds=(9, 8),
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="the downloads are deleted when the run ends",
     non_disruptive=True,
 )
@@ -46,21 +48,14 @@ class FetchPackages(PackageStep):
         return packages.download_kubernetes(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(
-            FAMILIES[target.packages].fetch_packages,
-            (self.version.bare, self.version.line, *_allow_downgrade(self)),
-            1800,
-        )
+        return self.family_action(target, (self.version.bare, self.version.line), 1800)
 
 
 @step(
     "pull images",
     work="prepare",
     seconds=(15, 9),
-    restarts=(),
-    software="none",
     requires=FetchPackages,
-    changes=(),
     undo="the kubelet removes unused images",
     non_disruptive=True,
 )
@@ -98,11 +93,7 @@ class InstallKubeadm(PackageStep):
         return packages.install_kubeadm(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(
-            FAMILIES[target.packages].install_kubeadm,
-            (self.version.bare, self.version.line, *_allow_downgrade(self)),
-            900,
-        )
+        return self.family_action(target, (self.version.bare, self.version.line), 900)
 
     def missing_effect(self, host: HostFacts) -> str | None:
         return older_binary(host, "kubeadm", self.version)
@@ -128,7 +119,7 @@ class InstallKubelet(PackageStep):
         return packages.install_kubelet(site.packages, self.version)
 
     def action(self, target: NodeTarget, configuration: ClusterConfiguration) -> Action:
-        return Action(FAMILIES[target.packages].install_kubelet, (self.version.bare, *_allow_downgrade(self)), 900)
+        return self.family_action(target, (self.version.bare,), 900)
 
     def was_reverted(self, host: HostFacts) -> bool:
         """Whether restart-kubelet has restored the previous kubelet because the new one failed.
@@ -157,11 +148,6 @@ def pull_images_arguments(
     }
     pinned = [f"{name}={value}" for name, value in pins.items() if value != "none"]
     return (str(version), configuration.image_repository, etcd, role, *pinned)
-
-
-def _allow_downgrade(step: PackageStep) -> tuple[str, ...]:
-    """The last argument of actions that install packages: `back` allows downgrades."""
-    return ("back",) if step.back else ()
 
 
 def older_binary(host: HostFacts, name: Literal["kubeadm", "kubelet"], version: Version) -> str | None:
@@ -195,10 +181,7 @@ class Trial(Step):
     "test the new control plane on a copy of the data",
     work="prepare",
     seconds=15,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo=_UNDO,
     non_disruptive=True,
 )
@@ -243,10 +226,7 @@ class TryControlPlane(Trial):
     "test that the new kubelet starts",
     work="prepare",
     seconds=2,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo=_UNDO,
     non_disruptive=True,
 )

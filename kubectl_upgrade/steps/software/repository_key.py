@@ -13,10 +13,7 @@ from kubectl_upgrade.steps.targets import NodeTarget
     "refresh the repository's signing key",
     work="rest",
     seconds=1,
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="not needed: the node trusts the same key as before",
     non_disruptive=True,
 )

@@ -12,10 +12,7 @@ from kubectl_upgrade.steps.targets import NodeTarget
     "upload packages and images",
     work="prepare",
     seconds=(30, 15),
-    restarts=(),
-    software="none",
     requires=None,
-    changes=(),
     undo="the files are deleted when the run ends; the cleanup of a later upgrade unpins the images",
     non_disruptive=True,
 )
