@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import date
 from itertools import takewhile
@@ -397,13 +398,7 @@ class Stage:
     @property
     def changes_kubelet_undrained(self) -> bool:
         """Whether pods are on the node while a step changes its kubelet."""
-        is_drained = False
-        for step in (planned.step for planned in self.steps):
-            if isinstance(step, DrainNode | UncordonNode):
-                is_drained = isinstance(step, DrainNode)
-            elif changes_kubelet(step) and not is_drained:
-                return True
-        return False
+        return any(changes_kubelet(step) and not is_drained for step, is_drained in self.steps_and_drain())
 
     @property
     def may_reboot(self) -> bool:
@@ -453,6 +448,14 @@ class Stage:
     def steps_of[Kind: Step](self, *kinds: type[Kind]) -> tuple[Kind, ...]:
         """Return the steps of these classes."""
         return tuple(planned.step for planned in self.steps if isinstance(planned.step, kinds))
+
+    def steps_and_drain(self) -> Iterator[tuple[Step, bool]]:
+        """Each step, and whether its node is drained meanwhile."""
+        is_drained = False
+        for step in (planned.step for planned in self.steps):
+            if isinstance(step, DrainNode | UncordonNode):
+                is_drained = isinstance(step, DrainNode)
+            yield step, is_drained
 
     def has(self, *traits: Trait) -> bool:
         """Whether a step has any of these traits."""

@@ -24,7 +24,7 @@ from kubectl_upgrade.steps.software.binaries import InstallKubelet
 from kubectl_upgrade.steps.targets import Managed, Target, Worker
 from kubectl_upgrade.steps.traits import upgrades_in_one_restart
 from kubectl_upgrade.steps.waits import WaitControlPlane
-from kubectl_upgrade.text.formatting import some_of, visible
+from kubectl_upgrade.text.formatting import several, some_of, visible
 
 _USAGE = """\
 # `apply` runs exactly the steps under `hops`, in order. It refuses unsafe edits. Comments do not reflect your edits.
@@ -81,9 +81,7 @@ def _comments(plan: Plan) -> Iterator[str]:
     for hop in plan.hops:
         yield hop_comment(hop, staying_pools(plan, hop)) if len(plan.hops) > 1 else ""
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):
-            yield stage_comment(
-                stage, targets, upgrade=plan.purpose == "upgrade" and bool(hop.steps_of(KubeadmUpgrade))
-            )
+            yield stage_comment(plan, hop, stage, targets)
 
 
 def hop_comment(hop: Hop, staying: tuple[Pool, ...]) -> str:
@@ -98,10 +96,11 @@ def hop_comment(hop: Hop, staying: tuple[Pool, ...]) -> str:
     )
 
 
-def stage_comment(stage: Stage, targets: tuple[Target, ...], *, upgrade: bool = True) -> str:
+def stage_comment(plan: Plan, hop: Hop, stage: Stage, targets: tuple[Target, ...]) -> str:
     """Say which nodes the stage upgrades, how many at once, what it does to them, and what follows."""
     does = step_titles(type(planned.step) for planned in stage.steps)
     lines = [f"{stage_nodes(stage, targets)}: {does}."]
+    upgrade = plan.purpose == "upgrade" and bool(hop.steps_of(KubeadmUpgrade))
     lines += [*_reasons(stage, upgrade=upgrade), *_workarounds(stage)]
     left = [
         worker.pool.programs for worker in targets if isinstance(worker, Worker) and worker.pool.programs is not None
@@ -211,7 +210,7 @@ def _limits(stage: Stage) -> list[str]:
 def _describe_targets(stage: Stage, targets: tuple[Target, ...]) -> str:
     chosen = stage.targets
     if isinstance(chosen, PoolTargets):
-        nodes = "1 node" if len(targets) == 1 else f"{len(targets)} nodes"
+        nodes = several(len(targets), "node")
         if chosen.count and targets:
             nodes += f" ({some_of([target.name for target in targets], _NAMED)})"
         return f"Pool {chosen.pool}, {nodes}"
@@ -219,8 +218,7 @@ def _describe_targets(stage: Stage, targets: tuple[Target, ...]) -> str:
         return f"All {len(targets)} nodes"
     if isinstance(chosen, str):
         return "The cluster" if chosen == "cluster" else _managed(chosen, targets)
-    more = f" and {len(chosen) - _NAMED} more" if len(chosen) > _NAMED else ""
-    return f"{', '.join(chosen[:_NAMED])}{more}"
+    return some_of(chosen, _NAMED)
 
 
 def _managed(chosen: str, targets: tuple[Target, ...]) -> str:

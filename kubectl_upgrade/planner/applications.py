@@ -8,7 +8,7 @@ from kubectl_upgrade.checks.workload_data.local_data import local_data_of
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import Applications, ExpectedLosses, Plan, Stage
-from kubectl_upgrade.planfile.stages.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import nodes_with, stages_of
 from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.targets import Worker
 from kubectl_upgrade.text.formatting import visible
@@ -25,8 +25,7 @@ def outages_of(plan: Plan, facts: Facts) -> Outages:
 
 
 def _drained(plan: Plan, facts: Facts) -> set[str]:
-    drained = {node.name for _, stage, nodes in stages_of(plan) if stage.steps_of(DrainNode) for node in nodes}
-    return drained | _replaced(plan, facts)
+    return nodes_with(plan, DrainNode) | _replaced(plan, facts)
 
 
 def _replaced(plan: Plan, facts: Facts) -> frozenset[str]:

@@ -10,7 +10,6 @@ from kubectl_upgrade.planfile.stages.targets import stages_of
 from kubectl_upgrade.planfile.write import stage_comment, stage_nodes
 from kubectl_upgrade.review.plan_diff import in_words
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.targets import Target, WholeCluster
 from kubectl_upgrade.text.formatting import duration
 
@@ -55,9 +54,7 @@ def stages(plan: Plan, node: str = "") -> Iterator[StageReview]:
                 details = tuple(StepDetail(*head, action) for head, action in zip(heads, actions, strict=True))
                 parts.setdefault(details, []).append(target.name)
         if parts or not node:
-            comment = stage_comment(
-                stage, targets, upgrade=plan.purpose == "upgrade" and bool(hop.steps_of(KubeadmUpgrade))
-            )
+            comment = stage_comment(plan, hop, stage, targets)
             about = [line for line in comment.splitlines() if line not in told]
             told.update(about)
             yield StageReview(str(hop.id_of(stage)), _summary(stage, targets), tuple(about), tuple(parts.items()))

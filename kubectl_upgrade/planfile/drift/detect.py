@@ -9,7 +9,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm, ManifestFiles
 from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.host.system import Host
-from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, CORDON_ANNOTATION
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.plan.inventory import ControlPlane, ReplacedObjects, ReviewedConfiguration
 from kubectl_upgrade.model.run.node_records import RunRecord
 from kubectl_upgrade.model.unknown import Unknown
@@ -162,9 +162,7 @@ def _control_plane(plan: Plan, entry: ControlPlane, facts: Facts, progress: Prog
     yield from _compare(f"{at}.uid", entry.uid, node.uid)
     yield from _compare(f"{at}.address", entry.address, node.internal_ip)
     # a node that this run has cordoned has not drifted
-    if not (
-        node.cordoned and progress.short_run_id and node.annotations.get(CORDON_ANNOTATION) == progress.short_run_id
-    ):
+    if not (progress.short_run_id and node.is_cordoned_by(progress.short_run_id)):
         yield from _compare(f"{at}.cordoned", entry.cordoned, node.cordoned)
     want = expected_state(plan, entry, progress)
     yield from _versions(entry, facts, node, want)

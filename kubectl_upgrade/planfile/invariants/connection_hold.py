@@ -11,8 +11,7 @@ def only_a_single_apiserver_holds_connections(resolved: ResolvedPlan) -> Iterato
     """A held client would not fail over, and the hold deletes a key that an external etcd must keep."""
     if resolved.plan.may_hold_connections:
         return
-    for stage in resolved.stages:
-        for index, step in stage.steps(OneRestart):
-            if step.hold_connections:
-                message = "holdConnections requires a single control plane with stacked etcd"
-                yield Problem(stage.at(index), message, "remove holdConnections from this step")
+    for stage, index, step in resolved.steps(OneRestart):
+        if step.hold_connections:
+            message = "holdConnections requires a single control plane with stacked etcd"
+            yield Problem(stage.at(index), message, "remove holdConnections from this step")

@@ -29,9 +29,8 @@ def kubelets_return_from_the_endpoint(resolved: ResolvedPlan) -> Iterator[Proble
 
 def the_endpoint_serves_kubelets(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Another API server must serve the endpoint while this node's restarts, so it cannot be a node's own address."""
-    for stage in resolved.stages:
-        for index, _ in stage.steps(KubeletViaEndpoint):
-            yield from _endpoint_problems(resolved, stage, stage.at(index))
+    for stage, index, _ in resolved.steps(KubeletViaEndpoint):
+        yield from _endpoint_problems(resolved, stage, stage.at(index))
 
 
 def _endpoint_problems(resolved: ResolvedPlan, stage: ResolvedStage, where: Where) -> Iterator[Problem]:

@@ -73,12 +73,9 @@ def etcd_services_stop_one_at_a_time(resolved: ResolvedPlan) -> Iterator[Problem
 def wait_etcd_counts_all(resolved: ResolvedPlan) -> Iterator[Problem]:
     """wait-etcd waits for all members. With stacked etcd, there is one on each control plane."""
     count = len(resolved.plan.control_planes)
-    for stage in resolved.stages:
-        for index, step in stage.steps(WaitEtcd):
-            if step.members != count:
-                yield Problem(
-                    stage.at(index, "with", "members"), f"etcd has {count} members, one on each control plane"
-                )
+    for stage, index, step in resolved.steps(WaitEtcd):
+        if step.members != count:
+            yield Problem(stage.at(index, "with", "members"), f"etcd has {count} members, one on each control plane")
 
 
 def etcd_is_patched_first(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -116,7 +113,7 @@ def _upgrades_control_plane(stage: ResolvedStage) -> bool:
 def etcd_moves_a_little(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Each older member is upgraded exactly once, and all get the same newer patch release of their minor version."""
     for hop in resolved.hops:
-        tags = [(stage, index, step) for stage in hop.stages for index, step in stage.steps(*_ETCD_STEPS)]
+        tags = list(hop.steps(*_ETCD_STEPS))
         if not tags:
             continue
         if resolved.plan.cluster_configuration.etcd != "stacked":
@@ -134,9 +131,9 @@ def etcd_moves_a_little(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Problem]:
     wanted = etcd_version(tag)
-    pulled = [node.name for _, _, stage in _steps(hop, PullEtcd) for node in stage.control_planes]
+    pulled = [node.name for stage, _, _ in hop.steps(PullEtcd) for node in stage.control_planes]
     moved: list[str] = []
-    for index, step, stage in _steps(hop, ReplaceEtcd):
+    for stage, index, step in hop.steps(ReplaceEtcd):
         for node in stage.control_planes:
             version = etcd_before_hop(resolved.plan, node, hop.hop)
             if wanted is None or version is None or wanted.line != version.line or not version < wanted:
@@ -159,7 +156,3 @@ def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Pro
         if wanted is not None and version is not None and version < wanted and node.name not in moved:
             message = f"etcd on {node.name} stays at {node.versions.etcd} while the other members are upgraded to {tag}"
             yield Problem((*hop.where, "stages"), message, "upgrade that member too")
-
-
-def _steps[Kind: Step](hop: ResolvedHop, kind: type[Kind]) -> Iterator[tuple[int, Kind, ResolvedStage]]:
-    return ((index, step, stage) for stage in hop.stages for index, step in stage.steps(kind))

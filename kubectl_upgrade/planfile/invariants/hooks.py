@@ -40,9 +40,8 @@ def _around_hops(resolved: ResolvedPlan) -> Iterator[Problem]:
 def hooks_have_one_file(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A hooks directory has one file per hook, so all steps of a hook must have the same hash."""
     files = resolved.plan.hooks
-    for stage in resolved.stages:
-        for index, hook in stage.steps(Hook):
-            if hook.file != files[hook.NAME]:
-                yield Problem(
-                    stage.at(index, "with", "file"), f"the hook {hook.NAME} has two different hashes", "plan again"
-                )
+    for stage, index, hook in resolved.steps(Hook):
+        if hook.file != files[hook.NAME]:
+            yield Problem(
+                stage.at(index, "with", "file"), f"the hook {hook.NAME} has two different hashes", "plan again"
+            )

@@ -45,29 +45,27 @@ def nodes_are_maintained_while_drained(resolved: ResolvedPlan) -> Iterator[Probl
 def updates_are_fetched_first(resolved: ResolvedPlan) -> Iterator[Problem]:
     """install-updates works offline: it installs what fetch-updates has downloaded with the same values."""
     fetched: set[tuple[str, str, bool]] = set()
-    for stage in resolved.stages:
-        for index, step in stage.steps(UpdateStep):
-            names = {(step.take, target.name, step.except_containerd) for target in stage.targets}
-            if isinstance(step, FetchUpdates):
-                fetched |= names
-            elif names - fetched:
-                message = (
-                    f"{step.NAME} ({step.take}) runs on {min(names - fetched)[1]}, but no earlier step downloads "
-                    "these updates there"
-                )
-                yield Problem(stage.at(index), message, f"add {FetchUpdates.NAME} to an earlier stage")
+    for stage, index, step in resolved.steps(UpdateStep):
+        names = {(step.take, target.name, step.except_containerd) for target in stage.targets}
+        if isinstance(step, FetchUpdates):
+            fetched |= names
+        elif names - fetched:
+            message = (
+                f"{step.NAME} ({step.take}) runs on {min(names - fetched)[1]}, but no earlier step downloads "
+                "these updates there"
+            )
+            yield Problem(stage.at(index), message, f"add {FetchUpdates.NAME} to an earlier stage")
 
 
 def renewals_stand_alone(resolved: ResolvedPlan) -> Iterator[Problem]:
     """An upgrade regenerates these files anyway, so a separate step would restart all components a second time. Only
     control planes have certificates that kubeadm manages.
     """
-    for stage in resolved.stages:
-        for index, step in stage.steps(Renewal):
-            if not stage.hop.is_maintenance:
-                message = f"{step.NAME} is not allowed in an upgrade, which already does the same"
-                yield Problem(stage.at(index), message, "remove it")
-            elif stage.workers and isinstance(step, RenewCertificates):
-                yield Problem(
-                    stage.at(index), f"{step.NAME} runs on {stage.workers[0].name}, which is a worker", "remove it"
-                )
+    for stage, index, step in resolved.steps(Renewal):
+        if not stage.hop.is_maintenance:
+            message = f"{step.NAME} is not allowed in an upgrade, which already does the same"
+            yield Problem(stage.at(index), message, "remove it")
+        elif stage.workers and isinstance(step, RenewCertificates):
+            yield Problem(
+                stage.at(index), f"{step.NAME} runs on {stage.workers[0].name}, which is a worker", "remove it"
+            )

@@ -46,9 +46,7 @@ def kubeadm_apply_leads(resolved: ResolvedPlan) -> Iterator[Problem]:
 def control_planes_all_get_kubeadm(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Every hop upgrades all control planes, unless an earlier run has done so."""
     for hop in _hops_for_control_planes(resolved):
-        reached = {
-            node.name for stage in hop.stages if stage.stage.steps_of(KubeadmUpgrade) for node in stage.control_planes
-        }
+        reached = {node.name for stage, _, _ in hop.steps(KubeadmUpgrade) for node in stage.control_planes}
         for node in resolved.plan.control_planes:
             if node.name not in reached:
                 yield Problem((*hop.where, "stages"), f"this hop runs no kubeadm step on {node.name}")
@@ -119,11 +117,10 @@ def worker_kubelets_follow_kubeadm(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 def workers_have_their_own_steps(resolved: ResolvedPlan) -> Iterator[Problem]:
     """kubeadm-node and restart-kubelet run only on control planes."""
-    for stage in resolved.stages:
-        for index, step in stage.steps(KubeadmNode, RestartKubelet):
-            if stage.workers:
-                message = f"{step.NAME} runs on {stage.workers[0].name}, which is a worker"
-                yield Problem(stage.at(index), message, "use prepare-kubelet and replace-kubelet in another stage")
+    for stage, index, step in resolved.steps(KubeadmNode, RestartKubelet):
+        if stage.workers:
+            message = f"{step.NAME} runs on {stage.workers[0].name}, which is a worker"
+            yield Problem(stage.at(index), message, "use prepare-kubelet and replace-kubelet in another stage")
 
 
 def replaced_kubelets_are_installed(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -167,8 +164,7 @@ def _hops_for_control_planes(resolved: ResolvedPlan) -> Iterator[ResolvedHop]:
 
 def _last_with_control_planes(hop: ResolvedHop) -> int:
     """Index of the last stage that runs kubeadm on a control plane; -1 when there is none."""
-    return max((place for place, _ in enumerate(hop.stages) if _upgrades_control_planes(hop, place)), default=-1)
-
-
-def _upgrades_control_planes(hop: ResolvedHop, place: int) -> bool:
-    return bool(hop.stages[place].stage.steps_of(KubeadmUpgrade) and hop.stages[place].control_planes)
+    places = (
+        place for place, stage in enumerate(hop.stages) if stage.control_planes and stage.stage.steps_of(KubeadmUpgrade)
+    )
+    return max(places, default=-1)

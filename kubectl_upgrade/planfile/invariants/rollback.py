@@ -1,14 +1,11 @@
 """Rollback plans go back at most one minor version, restore backups, and handle kubelets before control planes."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import fields
+from itertools import takewhile
 
-from kubectl_upgrade.documents.codec import camel
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.model.cluster.etcd import etcd_version
-from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan, ResolvedStage
-from kubectl_upgrade.steps.base import Step
+from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedHop, ResolvedPlan
 from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade
 from kubectl_upgrade.steps.components.kubeadm import KubeadmApply, KubeadmNode
@@ -36,12 +33,9 @@ def rollbacks_have_one_hop(resolved: ResolvedPlan) -> Iterator[Problem]:
             message = f"the rollback from {hop.from_} to {hop.to} spans {hop.from_.minors_above(hop.to)} minor versions"
             yield Problem(("hops", index, "to"), message, "roll back one minor version at a time")
     for stage in resolved.stages:
-        for index, step in stage.steps(Step):
-            for field in fields(step):
-                version = getattr(step, field.name)
-                if isinstance(version, Version) and version not in {stage.hop.from_, stage.hop.to}:
-                    where = stage.at(index, "with", camel(field.name))
-                    yield Problem(where, f"{version} is neither {stage.hop.from_} nor {stage.hop.to}")
+        for where, _, version in stage.versions():
+            if version not in {stage.hop.from_, stage.hop.to}:
+                yield Problem(where, f"{version} is neither {stage.hop.from_} nor {stage.hop.to}")
         for index, step in stage.steps(KubeadmApply):
             yield Problem(stage.at(index), f"{step.NAME} is not allowed in a rollback", "use restore-control-plane")
 
@@ -57,18 +51,16 @@ def every_control_plane_is_restored(resolved: ResolvedPlan) -> Iterator[Problem]
                 if names.count(node.name) != 1:
                     message = f"{node.name} is restored {names.count(node.name)} times"
                     yield Problem((*hop.where, "stages"), message, "restore each control plane exactly once")
-        for stage in hop.stages:
-            for index, step in stage.steps(FromBackup):
-                if stage.workers:
-                    yield Problem(stage.at(index), f"{step.NAME} runs on {stage.workers[0].name}, which has no backup")
+        for stage, index, step in hop.steps(FromBackup):
+            if stage.workers:
+                yield Problem(stage.at(index), f"{step.NAME} runs on {stage.workers[0].name}, which has no backup")
 
 
 def _restored(hop: ResolvedHop) -> Iterable[list[str]]:
     """The names of the restored nodes, one list per etcd image. The backup's own image always has a list."""
     restored: dict[str, list[str]] = {"none": []}
-    for stage in hop.stages:
-        for step in stage.stage.steps_of(RestoreStaticPods):
-            restored.setdefault(step.etcd_tag, []).extend(node.name for node in stage.targets)
+    for stage, _, step in hop.steps(RestoreStaticPods):
+        restored.setdefault(step.etcd_tag, []).extend(node.name for node in stage.targets)
     return restored.values()
 
 
@@ -97,8 +89,7 @@ def objects_are_restored_before_their_readers(resolved: ResolvedPlan) -> Iterato
     API server.
     """
     for hop in resolved.hops:
-        before = _stages_until_objects(hop)
-        for stage in before:
+        for stage in takewhile(lambda stage: not stage.stage.steps_of(RestoreObjects), hop.stages):
             for index, step in stage.steps(KubeadmNode, PrepareKubelet, RestoreStaticPods):
                 message = f"{step.NAME} runs before {RestoreObjects.NAME}"
                 yield Problem(stage.at(index), message, f"move {RestoreObjects.NAME} to an earlier stage")
@@ -128,9 +119,3 @@ def etcd_is_told_before_it_goes_back(resolved: ResolvedPlan) -> Iterator[Problem
                     message = f"etcd {step.etcd_tag} is installed before {AllowEtcdDowngrade.NAME}"
                     yield Problem(stage.at(index), message, f"move {AllowEtcdDowngrade.NAME} to an earlier stage")
                 restored, finished = True, finished or not between
-
-
-def _stages_until_objects(hop: ResolvedHop) -> list[ResolvedStage]:
-    """Stages before the one with restore-objects; all stages when none has it."""
-    places = [place for place, stage in enumerate(hop.stages) if stage.stage.steps_of(RestoreObjects)]
-    return list(hop.stages[: places[0] if places else len(hop.stages)])

@@ -7,7 +7,7 @@ from kubectl_upgrade.model.plan.window import zone_of
 from kubectl_upgrade.planfile.invariants.resolved_plan import ResolvedPlan, ResolvedStage
 from kubectl_upgrade.planfile.plan import PoolTargets
 from kubectl_upgrade.planfile.stages.sequences import sequence_of, window_seconds_needed
-from kubectl_upgrade.planfile.stages.targets import MANAGED
+from kubectl_upgrade.planfile.stages.targets import MANAGED, node_targets
 from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Pinned, Step
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
@@ -42,8 +42,7 @@ def _step_names(stage: ResolvedStage) -> Iterator[Problem]:
 
 def targets_exist(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Every target is a node or a pool of the plan, and every stage has at least one."""
-    known = {node.name for node in resolved.plan.control_planes}
-    known |= {node.name for pool in resolved.plan.pools for node in pool.nodes}
+    known = {node.name for node in node_targets(resolved.plan)}
     pools = {pool.name: len(pool.nodes) for pool in resolved.plan.pools}
     for stage in resolved.stages:
         targets = stage.stage.targets
@@ -148,11 +147,10 @@ def windows_open(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 def skipped_nodes_are_workers(resolved: ResolvedPlan) -> Iterator[Problem]:
     """A drain timeout may skip a worker but never a control plane, because a hop must upgrade all of those."""
-    for stage in resolved.stages:
-        for index, step in stage.steps(DrainNode):
-            if step.on_timeout == "skip-node" and stage.control_planes:
-                message = f"{stage.control_planes[0].name} is a control plane, which cannot be skipped"
-                yield Problem(stage.at(index, "with", "onTimeout"), message, "use onTimeout: stop")
+    for stage, index, step in resolved.steps(DrainNode):
+        if step.on_timeout == "skip-node" and stage.control_planes:
+            message = f"{stage.control_planes[0].name} is a control plane, which cannot be skipped"
+            yield Problem(stage.at(index, "with", "onTimeout"), message, "use onTimeout: stop")
 
 
 def drain_limits_have_drains(resolved: ResolvedPlan) -> Iterator[Problem]:

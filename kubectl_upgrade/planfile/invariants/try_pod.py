@@ -12,11 +12,10 @@ from kubectl_upgrade.steps.try_pod import TakePodBaseline, TryPod
 def tested_control_planes_have_a_baseline(resolved: ResolvedPlan) -> Iterator[Problem]:
     """try-pod skips a node that has no baseline, so the baseline must not leave out control planes that are tested."""
     if any(stage.control_planes and stage.stage.steps_of(TryPod) for stage in resolved.stages):
-        for stage in resolved.stages:
-            for index, step in stage.steps(TakePodBaseline):
-                if not step.control_planes:
-                    message = f"{TryPod.NAME} tests control planes, but {step.NAME} records no baseline on them"
-                    yield Problem(stage.at(index), message, "set controlPlanes: true")
+        for stage, index, step in resolved.steps(TakePodBaseline):
+            if not step.control_planes:
+                message = f"{TryPod.NAME} tests control planes, but {step.NAME} records no baseline on them"
+                yield Problem(stage.at(index), message, "set controlPlanes: true")
 
 
 def nothing_changes_after_the_test_pod(resolved: ResolvedPlan) -> Iterator[Problem]:

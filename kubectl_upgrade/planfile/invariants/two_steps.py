@@ -28,11 +28,7 @@ def emulation_begins_and_ends(resolved: ResolvedPlan) -> Iterator[Problem]:
     then rewritten once on every control plane. Add-ons follow, because kubeadm does not upgrade them in such a hop.
     """
     for hop in resolved.upgrading_hops:
-        steps = [
-            (stage, index, step)
-            for stage in hop.stages
-            for index, step in stage.steps(*_OWN, KubeadmUpgrade, ReplaceControlPlane)
-        ]
+        steps = list(hop.steps(*_OWN, KubeadmUpgrade, ReplaceControlPlane))
         own = [(stage, index) for stage, index, step in steps if isinstance(step, _OWN)]
         if not own:
             continue
@@ -52,7 +48,7 @@ def emulation_begins_and_ends(resolved: ResolvedPlan) -> Iterator[Problem]:
 def emulated_minors_are_the_hops(resolved: ResolvedPlan) -> Iterator[Problem]:
     """If a hop uses emulation, all of its components emulate the minor version that the hop starts from."""
     for hop in resolved.hops:
-        emulated_lines = {step.line for stage in hop.stages for step in stage.stage.steps_of(EmulateVersion)}
+        emulated_lines = {step.line for step in hop.hop.steps_of(EmulateVersion)}
         wanted = hop.hop.from_.line if emulated_lines else "none"
         can_emulate = (
             hop.hop.to >= EMULATION_SINCE and hop.hop.from_.line != hop.hop.to.line and hop.hop.from_ < hop.hop.to
@@ -78,7 +74,7 @@ def emulated_minors_are_the_hops(resolved: ResolvedPlan) -> Iterator[Problem]:
 def nothing_is_newer_than_what_is_emulated(resolved: ResolvedPlan) -> Iterator[Problem]:
     """The version skew policy applies to the version that the API servers emulate (https://kep.k8s.io/4330)."""
     for hop in resolved.hops:
-        if not any(stage.stage.steps_of(EmulateVersion) for stage in hop.stages):
+        if not hop.hop.steps_of(EmulateVersion):
             continue
         for name, kubelet in hop.kubelets.items():
             if kubelet.minors_above(hop.hop.from_) > 0:

@@ -1,7 +1,6 @@
 """Each hop advances at most one minor version and starts where the previous one ends, and the steps reach `to`."""
 
 from collections.abc import Iterator
-from dataclasses import fields
 from itertools import pairwise
 
 from kubectl_upgrade.documents.codec import camel
@@ -75,15 +74,14 @@ def _final_versions(resolved: ResolvedPlan, hop: ResolvedHop) -> dict[tuple[str,
         running = node.versions.apiserver, node.versions.controller_manager, node.versions.scheduler
         versions |= {(node.name, name): version for name, version in zip(_CONTROL_PLANE.values(), running, strict=True)}
         versions[node.name, "kubelet"] = hop.kubelets[node.name]
-    for stage in hop.stages:
-        for _, step in stage.steps(Step):
-            version = getattr(step, "version", None)
-            if not isinstance(version, Version) or step.NON_DISRUPTIVE:
-                continue
-            for worker in stage.workers:
-                versions.setdefault((worker.name, "kubelet"), hop.kubelets[worker.name])
-            for name in (_CONTROL_PLANE.get(pin, pin) for pin in step.CHANGES):
-                versions |= {(node.name, name): version for node in stage.targets if (node.name, name) in versions}
+    for stage, _, step in hop.steps(Step):
+        version = getattr(step, "version", None)
+        if not isinstance(version, Version) or step.NON_DISRUPTIVE:
+            continue
+        for worker in stage.workers:
+            versions.setdefault((worker.name, "kubelet"), hop.kubelets[worker.name])
+        for name in (_CONTROL_PLANE.get(pin, pin) for pin in step.CHANGES):
+            versions |= {(node.name, name): version for node in stage.targets if (node.name, name) in versions}
     return versions
 
 
@@ -92,14 +90,13 @@ def rollback_steps_name_the_target(resolved: ResolvedPlan) -> Iterator[Problem]:
     expected at the newer version until the first one is restored.
     """
     restored = False
-    for stage in resolved.stages:
-        for index, step in stage.steps(Step):
-            restored = restored or ("apiserver" in step.CHANGES and bool(stage.control_planes))
-            field = "before" if isinstance(step, BackupEtcd) else "version"
-            is_newer = getattr(step, field, None) == stage.hop.from_
-            if is_newer and (restored or not isinstance(step, WaitControlPlane)):
-                message = f"{step.NAME} refers to {stage.hop.from_}, but this rollback returns to {stage.hop.to}"
-                yield Problem(stage.at(index, "with", field), message, f"set it to {stage.hop.to}")
+    for stage, index, step in resolved.steps(Step):
+        restored = restored or ("apiserver" in step.CHANGES and bool(stage.control_planes))
+        field = "before" if isinstance(step, BackupEtcd) else "version"
+        is_newer = getattr(step, field, None) == stage.hop.from_
+        if is_newer and (restored or not isinstance(step, WaitControlPlane)):
+            message = f"{step.NAME} refers to {stage.hop.from_}, but this rollback returns to {stage.hop.to}"
+            yield Problem(stage.at(index, "with", field), message, f"set it to {stage.hop.to}")
 
 
 def hops_are_single_minors(resolved: ResolvedPlan) -> Iterator[Problem]:
@@ -151,14 +148,11 @@ def steps_name_the_hop(resolved: ResolvedPlan) -> Iterator[Problem]:
     """
     for stage in resolved.stages:
         before = stage.stage.steps_of(PullEtcd, ReplaceEtcd)
-        for index, step in stage.steps(Step):
-            for field in fields(step):
-                version = getattr(step, field.name)
-                is_from = before or field.name == "keep_images_from"
-                wanted, how = (stage.hop.from_, "from") if is_from else (stage.hop.to, "to")
-                if isinstance(version, Version) and version != wanted:
-                    where = stage.at(index, "with", camel(field.name))
-                    yield Problem(where, f"{version} is not {wanted}, this hop's `{how}` version")
+        for where, field, version in stage.versions():
+            is_from = before or field == "keep_images_from"
+            wanted, how = (stage.hop.from_, "from") if is_from else (stage.hop.to, "to")
+            if version != wanted:
+                yield Problem(where, f"{version} is not {wanted}, this hop's `{how}` version")
 
 
 def kubelets_keep_up(resolved: ResolvedPlan) -> Iterator[Problem]:

@@ -45,9 +45,8 @@ def _check(waiver: Waiver, where: Where) -> Iterator[Problem]:
 def ignored_errors_are_waived(resolved: ResolvedPlan) -> Iterator[Problem]:
     """Steps ignore only the preflight errors that a waiver lists."""
     waived = {error for waiver in resolved.plan.waivers for error in waiver.kubeadm_errors}
-    for stage in resolved.stages:
-        for index, step in stage.steps(Step):
-            for place, error in enumerate(getattr(step, "ignore_preflight_errors", ())):
-                if error not in waived:
-                    where = (*stage.at(index, "with", "ignorePreflightErrors"), place)
-                    yield Problem(where, f"no waiver lists {error}", "add it to a waiver's kubeadmErrors")
+    for stage, index, step in resolved.steps(Step):
+        for place, error in enumerate(getattr(step, "ignore_preflight_errors", ())):
+            if error not in waived:
+                where = (*stage.at(index, "with", "ignorePreflightErrors"), place)
+                yield Problem(where, f"no waiver lists {error}", "add it to a waiver's kubeadmErrors")

@@ -1,24 +1,22 @@
 """Which kubelets the steps of a plan restart, and which nodes they drain."""
 
 from collections import defaultdict
-from collections.abc import Iterator
 
 from kubectl_upgrade.model.cluster.kept_pods import KubeletRestart, KubeletRestarts
 from kubectl_upgrade.model.cluster.nodes import needs_drain
-from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Plan, Stage
-from kubectl_upgrade.planfile.stages.targets import stages_of
+from kubectl_upgrade.planfile.stages.targets import kubelet_versions, nodes_with, stages_of
 from kubectl_upgrade.steps.base import Step
-from kubectl_upgrade.steps.draining.drain import DrainNode, UncordonNode
+from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.steps.traits import restarts_kubelet
 
 
 def kubelet_restarts(plan: Plan) -> KubeletRestarts:
     """A reboot, and a restart of system services, also count."""
-    running = _kubelets(plan)
+    running = kubelet_versions(plan)
     restarts = defaultdict[str, tuple[KubeletRestart, ...]](tuple)
     for hop, stage, targets in stages_of(plan):
-        for step, is_drained in _steps(stage):
+        for step, is_drained in stage.steps_and_drain():
             if not step.RESTARTS & {"kubelet", "services", "machine"}:
                 continue
             for name in (target.name for target in targets if target.name in running):
@@ -30,26 +28,11 @@ def kubelet_restarts(plan: Plan) -> KubeletRestarts:
 
 def restarts_under_pods(stage: Stage) -> tuple[Step, ...]:
     """The steps that restart the kubelet while its node is not drained."""
-    return tuple(step for step, is_drained in _steps(stage) if restarts_kubelet(step) and not is_drained)
+    return tuple(step for step, is_drained in stage.steps_and_drain() if restarts_kubelet(step) and not is_drained)
 
 
 def drained_within_minor(plan: Plan) -> frozenset[str]:
     """The nodes that the plan drains although their kubelets keep their minor version."""
-    kubelets, keeps_all = _kubelets(plan).items(), plan.is_maintenance
+    kubelets, keeps_all = kubelet_versions(plan).items(), plan.is_maintenance
     staying = {name for name, kubelet in kubelets if keeps_all or not needs_drain(kubelet, plan.cluster.to)}
-    drained = (target.name for _, stage, targets in stages_of(plan) if stage.steps_of(DrainNode) for target in targets)
-    return frozenset(staying.intersection(drained))
-
-
-def _kubelets(plan: Plan) -> dict[str, Version]:
-    kubelets = {node.name: node.versions.kubelet for node in plan.control_planes}
-    return kubelets | {node.name: pool.kubelet for pool in plan.pools for node in pool.nodes}
-
-
-def _steps(stage: Stage) -> Iterator[tuple[Step, bool]]:
-    """Each step, and whether its node is drained meanwhile."""
-    is_drained = False
-    for step in (planned.step for planned in stage.steps):
-        if isinstance(step, DrainNode | UncordonNode):
-            is_drained = isinstance(step, DrainNode)
-        yield step, is_drained
+    return frozenset(staying & nodes_with(plan, DrainNode))

@@ -5,8 +5,10 @@ from typing import NamedTuple
 
 from kubectl_upgrade.model.plan.inventory import Pool
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment, needs_rollout
+from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.ids import StepId, TargetId
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, PoolTargets, Stage
+from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.targets import Managed, NodeTarget, Target, WholeCluster, Worker
 
 # targets whose nodes are replaced by controllers in the cluster
@@ -50,6 +52,18 @@ def last_changes(plan: Plan) -> frozenset[str]:
 def node_targets(plan: Plan) -> tuple[NodeTarget, ...]:
     """Every node of the plan: control planes, then workers pool by pool."""
     return (*plan.control_planes, *(Worker(node, pool) for pool in plan.pools for node in pool.nodes))
+
+
+def kubelet_versions(plan: Plan) -> dict[str, Version]:
+    """The version of each node's kubelet when the plan was made, and the oldest one of each MachineDeployment."""
+    kubelets = {node.name: node.versions.kubelet for node in plan.control_planes}
+    kubelets |= {node.name: pool.kubelet for pool in plan.pools for node in pool.nodes}
+    return kubelets | {Managed.of(entry).name: entry.oldest for entry in plan.machine_deployments}
+
+
+def nodes_with(plan: Plan, *kinds: type[Step]) -> set[str]:
+    """The names of the targets that run a step of these classes."""
+    return {target.name for _, stage, targets in stages_of(plan) if stage.steps_of(*kinds) for target in targets}
 
 
 def targets_of(plan: Plan, hop: Hop, stage: Stage) -> tuple[Target, ...]:
@@ -158,7 +172,5 @@ def left_behind(plan: Plan) -> tuple[str, ...]:
     last = [hop for hop in plan.hops if hop.to == plan.cluster.to]
     reached = {name for hop in last for name in _moved(plan, hop)}
     reached |= {Managed.of(entry).name for hop in last for entry in rolled_out(plan, hop)}
-    kubelets = {node.name: node.versions.kubelet for node in plan.control_planes}
-    kubelets |= {node.name: pool.kubelet for pool in plan.pools for node in pool.nodes}
-    kubelets |= {Managed.of(entry).name: entry.oldest for entry in plan.machine_deployments}
+    kubelets = kubelet_versions(plan)
     return tuple(name for name, kubelet in kubelets.items() if kubelet != plan.cluster.to and name not in reached)

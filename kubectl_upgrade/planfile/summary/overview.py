@@ -11,6 +11,8 @@ from kubectl_upgrade.planfile.plan import Hop, Plan
 from kubectl_upgrade.planfile.stages.targets import (
     left_behind,
     node_targets,
+    nodes_at_once,
+    nodes_with,
     stages_of,
     targets_of_hop,
     upgraded_undrained,
@@ -25,7 +27,6 @@ from kubectl_upgrade.steps.maintenance.operating_system import InstallUpdates
 from kubectl_upgrade.steps.maintenance.reboot import RebootStep
 from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, Renewal
 from kubectl_upgrade.steps.software.binaries import TryControlPlane
-from kubectl_upgrade.steps.traits import restarts_machine, restarts_static_pods
 from kubectl_upgrade.text.formatting import several, some_of
 
 
@@ -86,9 +87,8 @@ def _is_backed_up(plan: Plan, hop: Hop) -> bool:
 
 
 def _nodes(plan: Plan) -> str:
-    sizes = {node.name: len(pool.nodes) for pool in plan.pools for node in pool.nodes}
     at_once = [
-        min(len(targets), stage.most_unavailable(sizes[targets[0].name]))
+        min(len(targets), nodes_at_once(stage, targets))
         for _, stage, targets in stages_of(plan)
         if stage.works_on_pool and targets
     ]
@@ -107,13 +107,9 @@ def _excluded(plan: Plan) -> str:
     return f"{workers}, which this plan does not change: {some_of(plan.excluded_workers, 10)}"
 
 
-def _nodes_with(plan: Plan, *kinds: type[Step]) -> set[str]:
-    return {target.name for _, stage, targets in stages_of(plan) if stage.steps_of(*kinds) for target in targets}
-
-
 def _coverage(plan: Plan, *kinds: type[Step], nodes: int) -> str:
     """A remark if these steps run on fewer than this many nodes."""
-    count = len(_nodes_with(plan, *kinds))
+    count = len(nodes_with(plan, *kinds))
     return f" (only on {count} of {nodes} nodes)" if count < nodes else ""
 
 
@@ -156,7 +152,7 @@ def _api(plan: Plan) -> str:
     restarts = Counter(
         target.name
         for _, stage, targets in stages_of(plan)
-        if stage.has(restarts_static_pods, restarts_machine)
+        if stage.restarts_components
         for target in targets
         if isinstance(target, ControlPlane)
     )
@@ -232,7 +228,7 @@ def _drains(plan: Plan) -> str:
     drains = plan.steps_of(DrainNode)
     if not drains:
         return "none"
-    drained = _nodes_with(plan, DrainNode)
+    drained = nodes_with(plan, DrainNode)
     keeps_scratch = all(drain.empty_dir == "stop" for drain in drains)
     deletes_pods = any(drain.unmanaged_pods == "delete" for drain in drains)
     except_named = ", except as accepted under Data" if plan.may_lose or plan.consent.pods else ""
