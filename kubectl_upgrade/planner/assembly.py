@@ -40,6 +40,32 @@ class Basis:
         """The facts without the workers that the plan excludes, which is how checks see them."""
         return self.facts.without(left_out_of(self.facts, self.options.selection))
 
+    def order[Kind: BaseOrder](
+        self, kind: Callable[..., Kind], way: tuple[Version, Version], **further: object
+    ) -> Kind:
+        """Build the order of one hop. `way`: the versions at its start and its end. `further`: the fields that are
+        specific to `kind`.
+        """
+        facts, options = self.facts, self.options
+        return kind(
+            from_=way[0],
+            to=way[1],
+            stacked_etcd=facts.kubeadm_config.etcd == "stacked",
+            members=len(facts.control_planes),
+            ignored=_ignored_errors(facts, self.check_results),
+            max_unavailable=options.max_unavailable,
+            drain_seconds=options.drain_seconds,
+            pool_options=options.pool_options,
+            label_pools=options.label_pools,
+            surge=bool(options.surged),
+            undrained=undrained_nodes(options, facts),
+            one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
+            kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
+            trial=options.trial,
+            nodes=len(facts.linux),
+            **further,
+        )
+
 
 def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, ...]) -> Plan:
     """Put a plan together from its parts. `way`: the versions at its start and its end."""
@@ -105,37 +131,6 @@ def _pool_selectors(basis: Basis) -> Iterator[PoolSelector]:
         defined = label_pool_of(basis.options.label_pools, pool.name)
         if defined and defined.selector:
             yield PoolSelector(pool=pool.name, selector=visible(defined.selector))
-
-
-def order_of[OrderKind: BaseOrder](
-    kind: Callable[..., OrderKind],
-    way: tuple[Version, Version],
-    facts: Facts,
-    check_results: Sequence[CheckResult],
-    options: Options,
-    **further: object,
-) -> OrderKind:
-    """Build a hop's order from the facts and options that upgrades and rollbacks share. `way`: the versions at its
-    start and its end. `further`: the fields that are specific to `kind`.
-    """
-    return kind(
-        from_=way[0],
-        to=way[1],
-        stacked_etcd=facts.kubeadm_config.etcd == "stacked",
-        members=len(facts.control_planes),
-        ignored=_ignored_errors(facts, check_results),
-        max_unavailable=options.max_unavailable,
-        drain_seconds=options.drain_seconds,
-        pool_options=options.pool_options,
-        label_pools=options.label_pools,
-        surge=bool(options.surged),
-        undrained=undrained_nodes(options, facts),
-        one_restart=options.one_restart and not one_restart_obstacle(facts, max(way)),
-        kubelet_via_endpoint=options.kubelet_via_endpoint and may_use_endpoint(facts),
-        trial=options.trial,
-        nodes=len(facts.linux),
-        **further,
-    )
 
 
 def is_waived(name: str, check_results: Sequence[CheckResult]) -> bool:

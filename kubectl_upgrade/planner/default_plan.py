@@ -14,21 +14,21 @@ from typing import Any, NamedTuple
 from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.host.containerd import ContainerdRelease
 from kubectl_upgrade.model.plan.inventory import are_upgraded
-from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.drift.expected import etcd_before_hop
 from kubectl_upgrade.planfile.plan import PROBE, Hop, Plan, PoolTargets
 from kubectl_upgrade.planner.inventory import ManagedEntries
 from kubectl_upgrade.planner.options import LabelPool, Maintenance, Options, PoolLimits, PoolOptions
 from kubectl_upgrade.planner.order.base import BaseOrder
 from kubectl_upgrade.planner.order.hops import hops_of
-from kubectl_upgrade.planner.order.maintenance import MaintenanceOrder, drains_every_node, with_maintenance
+from kubectl_upgrade.planner.order.maintenance import MaintenanceOrder, with_maintenance
 from kubectl_upgrade.planner.order.renewal import Renewal, RenewalOrder
 from kubectl_upgrade.planner.order.upgrade import Order
 from kubectl_upgrade.planner.passes.sequence import PassInputs, complete_plan
 from kubectl_upgrade.planner.passes.try_pod import tests_control_planes
 from kubectl_upgrade.planner.pools.label_pools import WORKERS
 from kubectl_upgrade.planner.rollback import RollbackOrder
-from kubectl_upgrade.rules import images_with, rules_between
+from kubectl_upgrade.planner.selection.etcd import etcd_tag_between
+from kubectl_upgrade.rules import images_with
 from kubectl_upgrade.steps.components.control_plane import (
     PrepareControlPlane,
     ReplaceControlPlane,
@@ -127,25 +127,17 @@ def _inputs(plan: Plan, hop: Hop, *, drains_all: bool = False) -> dict[str, Any]
 
 
 def _upgrade_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
-    by_target = {hop.to: hop for hop in plan.hops}
+    def order(hop: Hop) -> Order:
+        etcd = [etcd_before_hop(plan, node, hop) for node in plan.control_planes]
+        return Order(
+            **_inputs(plan, hop),
+            two_step=bool(hop.steps_of(EmulateVersion)),
+            control_planes_done=leaves_control_planes(plan),
+            etcd_tag=etcd_tag_between(etcd, hop.from_, hop.to, single=len(etcd) == 1),
+        )
+
     managed = ManagedEntries(plan.machine_deployments, plan.cluster_topologies)
-
-    def planned(*, last_drains_all: bool) -> tuple[Hop, ...]:
-        def order(before: Version, to: Version) -> Order:
-            etcd = [etcd_before_hop(plan, node, by_target[to]) for node in plan.control_planes]
-            return Order(
-                **_inputs(plan, by_target[to], drains_all=last_drains_all and to == plan.cluster.to),
-                two_step=bool(by_target[to].steps_of(EmulateVersion)),
-                control_planes_done=leaves_control_planes(plan),
-                etcd_tag=_etcd_tag(etcd, before, to, single=len(etcd) == 1),
-            )
-
-        return hops_of(tuple(by_target), plan.cluster.from_, plan.control_planes, plan.pools, order, managed)
-
-    hops = planned(last_drains_all=False)
-    if drains_all and not drains_every_node(hops, plan.control_planes, plan.pools):
-        return planned(last_drains_all=True)
-    return hops
+    return hops_of([order(hop) for hop in plan.hops], plan.control_planes, plan.pools, managed, drains_all=drains_all)
 
 
 def _rollback_hops(plan: Plan) -> tuple[Hop, ...]:
@@ -158,7 +150,7 @@ def _rollback_hops(plan: Plan) -> tuple[Hop, ...]:
     order = RollbackOrder(
         **_inputs(plan, hop),
         etcd_before=etcd_before,
-        etcd_between=_etcd_tag([etcd_version(etcd_before)], hop.to, hop.from_) if len(names) > 1 else "",
+        etcd_between=etcd_tag_between([etcd_version(etcd_before)], hop.to, hop.from_) if len(names) > 1 else "",
         objects_on=names[0],
         may_lose=(),
         last=frozenset(),
@@ -197,16 +189,6 @@ def maintenance_in(plan: Plan) -> Maintenance | None:
         reboot=reboots[0].when if reboots else "never",
         containerd=next(releases, None),
     )
-
-
-def _etcd_tag(members: list[Version | None], older: Version, newer: Version, *, single: bool = False) -> str:
-    """The etcd patch that these members need between two Kubernetes minors; empty if they are new enough."""
-    versions = [version for version in members if version]
-    for rule in (rules.etcd for rules in rules_between(older, newer) if rules.etcd and rules.etcd.tags):
-        minimum = (rule.for_members(1) if single else rule).minimum
-        if any(version.line == minimum.line and version < minimum for version in versions):
-            return rule.tags[0]
-    return ""
 
 
 def leaves_control_planes(plan: Plan) -> bool:

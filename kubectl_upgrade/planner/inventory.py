@@ -5,13 +5,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kubectl_upgrade.decisions.virtual_ip import holders
-from kubectl_upgrade.model.cluster.etcd import Etcd
 from kubectl_upgrade.model.cluster.machines import DeploymentObject
 from kubectl_upgrade.model.cluster.nodes import NodeObject, by_zone
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.facts import Facts, Kubeadm, ManifestFiles
+from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.host.packages import Packages
-from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.plan.inventory import ComponentVersions, ControlPlane, Manifests, Pool, PoolNode
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
@@ -38,14 +36,12 @@ def leader_first(facts: Facts) -> tuple[NodeObject, ...]:
 
 def control_plane_entry(facts: Facts, node: NodeObject) -> ControlPlane:
     """Record the state of a control plane. PreflightError when a part of it is not known."""
-    host = facts.hosts.get(node.name, Unknown("not probed"))
-    if isinstance(host, Unknown):
-        raise _unknown(node, "", host)
-    machine = _known(node, "host", host.host, Host)
-    packages = _known(node, "packages", host.packages, Packages)
-    kubeadm = _known(node, "kubeadm", host.kubeadm, Kubeadm)
-    files = _known(node, "static pod manifests", host.manifests, ManifestFiles)
-    etcd = _known(node, "etcd", host.etcd, Etcd) if facts.kubeadm_config.etcd == "stacked" else None
+    host = _known(node, "the node", facts.hosts.get(node.name, Unknown("not probed")))
+    machine = _known(node, "host", host.host)
+    packages = _known(node, "packages", host.packages)
+    kubeadm = _known(node, "kubeadm", host.kubeadm)
+    files = _known(node, "static pod manifests", host.manifests)
+    etcd = _known(node, "etcd", host.etcd) if facts.kubeadm_config.etcd == "stacked" else None
     apiserver, controller_manager, scheduler = (component_version(facts, node, c) for c in CONTROL_PLANE_COMPONENTS)
     hashes = {component.replace("-", "_"): value for component, value in files.hashes.items()}
     missing = [c for c in CONTROL_PLANE_COMPONENTS if c not in files.hashes]
@@ -210,31 +206,24 @@ def _traits(facts: Facts, nodes: Sequence[NodeObject]) -> tuple[str, str] | None
     """Package family and patches of the first node for which they are known."""
     for node in nodes:
         host = facts.hosts.get(node.name)
-        if host is None or isinstance(host, Unknown):
-            continue
-        if isinstance(host.packages, Packages) and isinstance(host.kubeadm, Kubeadm):
+        if isinstance(host, HostFacts) and isinstance(host.packages, Packages) and isinstance(host.kubeadm, Kubeadm):
             return host.packages.family, host.kubeadm.patches
     return None
 
 
 def _admin_conf(facts: Facts, node: NodeObject) -> bool:
     host = facts.hosts.get(node.name)
-    return (
-        host is not None
-        and not isinstance(host, Unknown)
-        and isinstance(host.kubeadm, Kubeadm)
-        and host.kubeadm.admin_conf
-    )
+    return isinstance(host, HostFacts) and isinstance(host.kubeadm, Kubeadm) and host.kubeadm.admin_conf
 
 
-def _known[T](node: NodeObject, what: str, value: T | Unknown, kind: type[T]) -> T:
-    if isinstance(value, kind):
-        return value
-    raise _unknown(node, what, value if isinstance(value, Unknown) else Unknown("unexpected response"))
+def _known[T](node: NodeObject, what: str, value: T | Unknown) -> T:
+    if isinstance(value, Unknown):
+        raise _unknown(node, what, value)
+    return value
 
 
 def _unknown(node: NodeObject, what: str, unknown: Unknown) -> PreflightError:
     return PreflightError(
-        f"{node.name}: could not read {what or 'the node'}, which the plan must record: {unknown.reason}",
+        f"{node.name}: could not read {what}, which the plan must record: {unknown.reason}",
         fix="fix the error above, then plan again",
     )

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 from kubectl_upgrade.checks import CheckResult, blockers
 from kubectl_upgrade.checks.configuration.manifest_edits import kept_manifest_edits
@@ -14,7 +15,7 @@ from kubectl_upgrade.model.plan.inventory import ReplacedObjects, ReviewedConfig
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan
-from kubectl_upgrade.planner.assembly import Basis, assemble_plan, is_waived, order_of
+from kubectl_upgrade.planner.assembly import Basis, assemble_plan, is_waived
 from kubectl_upgrade.planner.inventory import (
     ManagedEntries,
     component_version,
@@ -26,12 +27,7 @@ from kubectl_upgrade.planner.inventory import (
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order.base import BaseOrder
 from kubectl_upgrade.planner.order.hops import hops_of, require_two_steps, unchosen_minors, way_to
-from kubectl_upgrade.planner.order.maintenance import (
-    MaintenanceOrder,
-    drains_every_node,
-    with_maintenance,
-    workers_with_etcd,
-)
+from kubectl_upgrade.planner.order.maintenance import MaintenanceOrder, with_maintenance, workers_with_etcd
 from kubectl_upgrade.planner.order.renewal import Renewal, RenewalOrder, renewal_of
 from kubectl_upgrade.planner.order.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.order.upgrade import Order
@@ -96,7 +92,7 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
 def _with_drains(basis: Basis, hop: Hop) -> Hop:
     """Call this after `_maintained`: a node is maintained only once, in the drain that it has anyway."""
     facts, options = basis.planned_facts, basis.options
-    order = order_of(BaseOrder, (hop.from_, hop.to), basis.facts, basis.check_results, options)
+    order = basis.order(BaseOrder, (hop.from_, hop.to))
     shrinking = shrinking_in_reconfiguration(facts) if hop.is_maintenance else shrinking_in_upgrade(facts, hop.to)
     return with_restart_drains(
         hop, order, basis.pools, options.drained_for_pods, frozenset(shrinking) - order.undrained
@@ -107,12 +103,9 @@ def _renewal_hops(basis: Basis, target: Version, renewal: Renewal) -> tuple[Hop,
     """The hop in which kubeadm regenerates configuration files or certificates, if any need it."""
     if not renewal:
         return ()
-    order = order_of(
+    order = basis.order(
         RenewalOrder,
         (target, target),
-        basis.facts,
-        basis.check_results,
-        basis.options,
         renewal=renewal,
         settings=settings_to_keep(basis.facts, add_ons=renewal.add_ons) if renewal.settings else {},
         drains_all=basis.options.maintenance is not None,
@@ -137,7 +130,7 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
     if not basis.pools and all(needs_nothing(node, facts, basis.options) for node in facts.control_planes):
         return hops
     if not hops:
-        order = order_of(MaintenanceOrder, (target, target), facts, basis.check_results, basis.options)
+        order = basis.order(MaintenanceOrder, (target, target))
         hops = (Hop(from_=target, to=target, stages=order.maintenance_stages(basis.control_planes, basis.pools)),)
     if maintenance is None:
         return hops
@@ -161,32 +154,22 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
         {} if is_waived("etcd-minimum", check_results) else choose_etcd_tags(facts, target)
     )
 
-    def order(before: Version, to: Version, *, drains_all: bool = False) -> Order:
+    def order(before: Version, to: Version) -> Order:
         etcd_tag = etcd_tags.get(to.line.removeprefix("v"))
-        return order_of(
+        return basis.order(
             Order,
             (before, to),
-            facts,
-            check_results,
-            options,
             two_step=options.two_step and to.line != before.line,
             etcd_tag=etcd_tag if to.line != before.line and isinstance(etcd_tag, str) else "",
             settings=settings_to_keep(facts, manifests=kept_manifest_edits(facts, target)),
             replaced_flags=tuple(rule.name for rule in needed_replacements(facts.kubeadm_config, before, to)),
             gates=GivenGates.of(facts),
             control_planes_done=are_upgraded(control_planes, to) and control_planes_are_done(facts, to),
-            drains_all=drains_all,
             may_drain=bool(options.drained_for_pods or shrinking_in_upgrade(basis.planned_facts, to)),
         )
 
-    hops = hops_of(way, start, control_planes, pools, order, managed)
-    if options.maintenance is None or not hops or drains_every_node(hops, control_planes, pools):
-        return hops
-
-    def last_drains_all(before: Version, to: Version) -> Order:
-        return order(before, to, drains_all=to == way[-1])
-
-    return hops_of(way, start, control_planes, pools, last_drains_all, managed)
+    orders = [order(before, to) for before, to in pairwise((start, *way))]
+    return hops_of(orders, control_planes, pools, managed, drains_all=options.maintenance is not None)
 
 
 def is_reachable(check_results: Sequence[CheckResult]) -> bool:

@@ -26,7 +26,7 @@ _HARMLESS_VALUES = {"--to", "--canary", "--soak", "--select", "--exclude", "--wi
 _HARMLESS_VALUES |= {"--drain-timeout", "--drain-limit"}
 # switch → whether the body confirms it
 _RISKY_SWITCHES: dict[str, Callable[[Plan], object]] = {
-    "--force": lambda plan: any(waiver.check == "no-upgrade-in-process" for waiver in plan.waivers),
+    "--force": lambda plan: plan.waives("no-upgrade-in-process"),
     "--no-drain": lambda plan: plan.undrained and not plan.steps_of(DrainNode),
     "--no-trial": lambda plan: not plan.steps_of(TryControlPlane),
     "--no-hooks": lambda plan: not plan.hooks,

@@ -16,14 +16,14 @@ from kubectl_upgrade.model.run.node_records import Backup
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import Hop, Plan, PlannedStep, Stage, planned_steps
-from kubectl_upgrade.planner.assembly import Basis, assemble_plan, order_of
+from kubectl_upgrade.planner.assembly import Basis, assemble_plan
 from kubectl_upgrade.planner.inventory import component_version, control_plane_entry, leader_first, managed_of, pools_of
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order.base import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.order.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.pools.workers import left_out_of
 from kubectl_upgrade.planner.selection.backups import target_of, with_objects
-from kubectl_upgrade.rules import rules_between
+from kubectl_upgrade.planner.selection.etcd import etcd_tag_between
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
 from kubectl_upgrade.steps.components.etcd import AllowEtcdDowngrade, PullEtcd
@@ -59,15 +59,13 @@ def make_rollback_plan(
     etcd_before = min(map(_etcd, backups.values()), key=_etcd_order)
     # a single member never runs alongside a newer one
     directly = len(control_planes) == 1 or "etcd-minimum" in options.waived
-    order = order_of(
+    basis = Basis(facts=facts, check_results=check_results, options=options, control_planes=control_planes, pools=pools)
+    order = basis.order(
         RollbackOrder,
         (newest, to),
-        facts,
-        check_results,
-        options,
         settings=settings_to_keep(facts, add_ons=False),
         etcd_before=etcd_before,
-        etcd_between="" if directly else _etcd_between(etcd_before, newest, to),
+        etcd_between="" if directly else etcd_tag_between([etcd_version(etcd_before)], to, newest),
         objects_on=with_objects(backups, [node.name for node in control_planes]),
         may_lose=options.may_lose_kinds,
         last=frozenset(holders(facts)),
@@ -78,10 +76,7 @@ def make_rollback_plan(
         hop = Hop(from_=newest, to=to, stages=order.rollback_stages(control_planes, moving))
         hops = (with_restart_drains(hop, order, pools, options.drained_for_pods, frozenset()),)
     restored = replace(facts, kubeadm_config=_restored_configuration(facts, order.objects_on))
-    basis = Basis(
-        facts=restored, check_results=check_results, options=options, control_planes=control_planes, pools=pools
-    )
-    plan = assemble_plan(basis, (newest, to), hops)
+    plan = assemble_plan(replace(basis, facts=restored), (newest, to), hops)
     return replace(plan, replaced_objects=facts.replaced_objects)
 
 
@@ -235,11 +230,3 @@ def _etcd_order(tag: str) -> tuple[bool, Version]:
 
 def _etcd(backup: Backup) -> str:
     return backup.images.get("etcd", "").rpartition(":")[2]
-
-
-def _etcd_between(before: str, newest: Version, to: Version) -> str:
-    """The etcd tag that can run alongside members of the newer minor version; empty if `before` can do so itself."""
-    version = etcd_version(before)
-    rules = (rules.etcd for rules in rules_between(to, newest) if rules.etcd is not None)
-    too_old = [rule for rule in rules if version and version.line == rule.minimum.line and version < rule.minimum]
-    return too_old[0].tags[0] if too_old and too_old[0].tags else ""

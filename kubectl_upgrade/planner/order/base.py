@@ -88,7 +88,7 @@ class BaseOrder:
     """node → preflight errors of kubeadm that steps ignore there because of a waiver"""
     max_unavailable: str
     drain_seconds: int | None
-    """what a drain does with pods that have no controller"""
+    """a fixed timeout; None for the default, which pods can extend"""
     pool_options: PoolOptions
     label_pools: tuple[LabelPool, ...] = ()
     one_restart: bool

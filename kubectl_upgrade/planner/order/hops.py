@@ -4,9 +4,9 @@ With `--two-step`, control planes temporarily emulate the previous minor version
 that is possible.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, zip_longest
 
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATION_SINCE
 from kubectl_upgrade.model.errors import UsageError
@@ -17,6 +17,7 @@ from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import KUBELET_MAY_LAG, Version
 from kubectl_upgrade.planfile.plan import Hop
 from kubectl_upgrade.planner.inventory import ManagedEntries, component_version
+from kubectl_upgrade.planner.order.maintenance import drains_every_node
 from kubectl_upgrade.planner.order.upgrade import Order
 from kubectl_upgrade.rules import missed_conversions
 from kubectl_upgrade.steps.api_objects import EDIT_KUBEADM_CONFIG
@@ -67,29 +68,40 @@ def _unchosen(start: Version, way: Sequence[Version]) -> tuple[str, ...]:
     )
 
 
-def hops_of(  # noqa: PLR0913, PLR0917 - everything that the hops depend on
-    way: Sequence[Version],
-    start: Version,
+def hops_of(
+    orders: Sequence[Order],
     control_planes: tuple[ControlPlane, ...],
     pools: tuple[Pool, ...],
-    order: Callable[[Version, Version], Order],
     managed: ManagedEntries,
+    *,
+    drains_all: bool,
 ) -> tuple[Hop, ...]:
-    """Plan the stages of every hop, for the versions that nodes have when the hop begins.
+    """Plan the stages of each order's hop, for the versions that nodes have when the hop begins.
 
     Control planes and their kubelets are upgraded in every hop. Workers are upgraded as rarely as the version skew
     policy and the kubelet's state files allow, because each upgrade requires a drain. Those that are not drained
     are upgraded in every hop, because only that is tested under running pods.
+
+    `drains_all`: every node needs a drain, for its maintenance. If the upgrade does not drain them all anyway, its last
+    hop does.
     """
+    hops = _hops(orders, control_planes, pools, managed)
+    if not hops or not drains_all or drains_every_node(hops, control_planes, pools):
+        return hops
+    return _hops([*orders[:-1], replace(orders[-1], drains_all=True)], control_planes, pools, managed)
+
+
+def _hops(
+    orders: Sequence[Order], control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...], managed: ManagedEntries
+) -> tuple[Hop, ...]:
     made = []
-    for index, (before, to) in enumerate(pairwise((start, *way))):
-        following = next(iter(way[index + 1 :]), None)
-        own = order(before, to)
+    for own, following in zip_longest(orders, (later.to for later in orders[1:])):
+        to = own.to
         upgraded_pools = tuple(pool for pool in pools if _is_upgraded_in_hop(pool, own, following))
         rolling, managed = _rolling(managed, to, following)
         working = pools if own.drains_all else upgraded_pools
-        stages = own.stages(control_planes, working, rolling.deployments, rolling.topologies)
-        made.append(Hop(from_=before, to=to, stages=stages))
+        stages = own.stages(control_planes, working, rolling)
+        made.append(Hop(from_=own.from_, to=to, stages=stages))
         control_planes = tuple(_with_kubelet(node, max(to, node.versions.kubelet)) for node in control_planes)
         pools = tuple(
             replace(pool, kubelet=to, kubelet_on_disk=None, programs=None) if pool in upgraded_pools else pool

@@ -1,8 +1,9 @@
 """Plans maintenance in which kubeadm regenerates files: the configuration of nodes, or control plane certificates."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from typing import override
 
 from kubectl_upgrade.decisions.reconfiguration import (
     new_add_ons,
@@ -17,7 +18,6 @@ from kubectl_upgrade.model.plan.inventory import ControlPlane, NewManifests, Poo
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.planfile.plan import PlannedStep, Stage, planned_steps
 from kubectl_upgrade.planner.order.base import BaseOrder, at_once, only_if, with_node_marks
-from kubectl_upgrade.planner.pools.workers import pool_stages
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.emulation import UpgradeAddOns
 from kubectl_upgrade.steps.maintenance.renewal import ReconfigureNode, RenewCertificates
@@ -99,7 +99,7 @@ class RenewalOrder(BaseOrder):
             ),
             Stage(stage="upgrade-add-ons", targets=nodes[:1], steps=only_if(add_ons, UpgradeAddOns(version=self.to))),
             Stage(stage="add-ons", targets="cluster", steps=only_if(add_ons, self._wait_add_ons())),
-            *self._reconfigured(workers),
+            *self._workers(workers),
         )
         return tuple(stage for stage in stages if stage.targets and stage.steps)
 
@@ -125,11 +125,7 @@ class RenewalOrder(BaseOrder):
             steps = (step, WaitNode(), *self._settled(self.to))
         return self._drained(steps) if self.drains_all else steps
 
-    def _reconfigured(self, pools: tuple[Pool, ...]) -> Iterator[Stage]:
-        for pool in pools:
-            own = self.for_pool(pool)
-            steps: tuple[Step, ...] = (ReconfigureNode(), WaitNode()) if self.renewal.settings else ()
-            if self.drains_all:
-                steps = own._drained(steps, own.pool_options.on_drain_timeout)  # noqa: SLF001 - the same class
-            steps = with_node_marks(*steps)
-            yield from pool_stages(pool, steps, own.pool_options, own.max_unavailable, only_pool=len(pools) == 1)
+    @override
+    def _worker(self, pool: Pool) -> tuple[Step, ...]:
+        steps: tuple[Step, ...] = (ReconfigureNode(), WaitNode()) if self.renewal.settings else ()
+        return self._drained(steps, self.pool_options.on_drain_timeout) if self.drains_all else steps

@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.cluster.etcd import etcd_version
 from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool, kubelets_of
-from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.planfile.plan import After, PlannedStep, Stage, planned_steps
+from kubectl_upgrade.planner.inventory import ManagedEntries
 from kubectl_upgrade.planner.order.base import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.selection.dropped_gates import GivenGates
 from kubectl_upgrade.steps.base import Step
@@ -64,11 +64,7 @@ class Order(BaseOrder):
     """an earlier run has completed this hop on the control planes, including kubeadm's ConfigMaps and add-ons"""
 
     def stages(
-        self,
-        control_planes: tuple[ControlPlane, ...],
-        pools: tuple[Pool, ...],
-        deployments: tuple[MachineDeployment, ...] = (),
-        topologies: tuple[ClusterTopology, ...] = (),
+        self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...], managed: ManagedEntries
     ) -> tuple[Stage, ...]:
         """First all control planes, one at a time, then the workers. That way no kubelet is ever newer than an API
         server that it reaches through a load balancer (kubernetes/kubeadm#2324). Without `one_restart`, control plane
@@ -77,8 +73,8 @@ class Order(BaseOrder):
         Unless all control planes are done, kubeadm also runs on those that are already at this version: it is
         idempotent, and completes the hop. Kubelets that are already at this version are skipped.
 
-        `pools`, `deployments` and `topologies` are those that this hop upgrades. Without pools, workers are not
-        prepared: the only new things on them are pods of kube-proxy and CoreDNS, whose images the kubelet pulls.
+        `pools` and `managed` are those that this hop upgrades. Without pools, workers are not prepared: the only new
+        things on them are pods of kube-proxy and CoreDNS, whose images the kubelet pulls.
         """
         nodes = tuple(node.name for node in control_planes)
         old_etcd = self._with_old_etcd(control_planes)
@@ -152,12 +148,12 @@ class Order(BaseOrder):
             Stage(
                 stage="cluster-topologies",
                 targets="clusterTopologies",
-                steps=only_if(topologies, UpgradeClusterTopology(version=self.to)),
+                steps=only_if(managed.topologies, UpgradeClusterTopology(version=self.to)),
             ),
             Stage(
                 stage="machine-deployments",
                 targets="machineDeployments",
-                steps=only_if(deployments, UpgradeMachineDeployment(version=self.to)),
+                steps=only_if(managed.deployments, UpgradeMachineDeployment(version=self.to)),
             ),
         )
         needed = [stage for stage in stages if stage.targets and stage.steps]

@@ -34,6 +34,16 @@ def choose_etcd_tags(facts: Facts, target: Version) -> dict[str, Maybe[str]]:
     return {minor: _choose_tag(facts, rule, minor) for minor, rule in _unmet(facts, target).items()}
 
 
+def etcd_tag_between(members: list[Version | None], older: Version, newer: Version, *, single: bool = False) -> str:
+    """The etcd patch that these members need between two Kubernetes minors; empty if they are new enough."""
+    versions = [version for version in members if version]
+    for rule in (rules.etcd for rules in rules_between(older, newer) if rules.etcd and rules.etcd.tags):
+        minimum = (rule.for_members(1) if single else rule).minimum
+        if any(version.line == minimum.line and version < minimum for version in versions):
+            return rule.tags[0]
+    return ""
+
+
 def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
     """The first of the rule's tags that every control plane can pull, or else may be able to pull."""
     if not _is_possible(facts, rule, minor):

@@ -1,11 +1,10 @@
 """Recognizes control planes that an earlier run has upgraded completely, so that a plan can leave them alone."""
 
 from kubectl_upgrade.model.facts import Facts
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version, image_version
 from kubectl_upgrade.rules import images_with
-
-_COMPONENTS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
 
 
 def control_planes_are_done(facts: Facts, to: Version) -> bool:
@@ -16,7 +15,7 @@ def control_planes_are_done(facts: Facts, to: Version) -> bool:
     for node in facts.control_planes:
         if node.kubelet != to or facts.programs(node) != {to}:
             return False
-        if any(running.get((node.name, component)) != to for component in _COMPONENTS):
+        if any(running.get((node.name, component)) != to for component in CONTROL_PLANE_COMPONENTS):
             return False
     return _add_ons_are_done(facts, to)
 
