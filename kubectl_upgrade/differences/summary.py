@@ -145,10 +145,7 @@ class _OneHop:
         reconfigures_untried = self.hop.steps_of(ReconfigureNode) and not self.hop.steps_of(TryKubelet)
         for what, step in ((_KUBELETS, TryKubelet), (_CONTROL_PLANES, TryControlPlane)):
             if (upgrades or reconfigures_untried) and not self.hop.steps_of(step):
-                yield (
-                    what,
-                    f"the plan has no step {step.NAME}, as with --no-trial",
-                )
+                yield what, f"the plan has no step {step.NAME}, as with --no-trial"
 
 
 def _subject(step: Step) -> str:

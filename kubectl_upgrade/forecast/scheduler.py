@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import NamedTuple
 
+from kubectl_upgrade.facts.raw_objects import condition_of
 from kubectl_upgrade.forecast.cluster_copy import ClusterCopy, Request, deletion
 from kubectl_upgrade.world import Json
 from kubectl_upgrade.world.polling import Polls
@@ -85,7 +86,7 @@ class Scheduler:
         terminating = [pod for on_node in pods_by_node for pod in on_node if pod["metadata"].get("deletionTimestamp")]
         await self.copy.change([request for pod in terminating for request in deletion(pod)])
         self.preempted += [
-            pod for pod in terminating if _condition(pod, "DisruptionTarget").get("reason") == "PreemptionByScheduler"
+            pod for pod in terminating if condition_of(pod, "DisruptionTarget").get("reason") == "PreemptionByScheduler"
         ]
         return terminating
 
@@ -100,7 +101,7 @@ def _placement(pod: Json) -> Placement | None:
     """None while the scheduler has not decided, or waits for pods that it has preempted."""
     if pod["spec"].get("nodeName"):
         return Placement(pod, node=pod["spec"]["nodeName"])
-    scheduled = _condition(pod, "PodScheduled")
+    scheduled = condition_of(pod, "PodScheduled")
     if scheduled.get("status") != "False" or _nominated(pod):
         return None
     message = scheduled.get("message") or scheduled.get("reason") or "no reason given"
@@ -112,7 +113,3 @@ def _placement(pod: Json) -> Placement | None:
 
 def _nominated(pod: Json) -> str:
     return "" if pod["spec"].get("nodeName") else str(pod["status"].get("nominatedNodeName", ""))
-
-
-def _condition(pod: Json, kind: str) -> Json:
-    return next((condition for condition in pod["status"].get("conditions") or () if condition["type"] == kind), {})

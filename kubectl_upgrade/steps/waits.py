@@ -9,11 +9,13 @@ from typing import Annotated
 from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem
 from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
 from kubectl_upgrade.facts.pods.read import read_static_pods
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host, probe_hosts
+from kubectl_upgrade.facts.raw_objects import condition_of
 from kubectl_upgrade.model.awaited import Awaited, PodSelector
 from kubectl_upgrade.model.cluster.apiserver import Apiserver
 from kubectl_upgrade.model.errors import NotFoundError, awaiting
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
+from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.plan.types import Range, Seconds
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -65,24 +67,24 @@ class WaitControlPlane(Step):
         told: set[str] = set()
 
         async def missing() -> str | None:
-            hosts = await probe_hosts(context.nodes, [machine(context.node)], self.READS)
+            host = await probe_host(context.nodes, machine(context.node), *self.READS)
             patient = context.clock.monotonic() < patient_until
-            pods = _kubelets_pods(hosts[name])
+            pods = _kubelets_pods(host)
             if isinstance(pods, Unknown) and not patient and not told:
                 told.add(pods.reason)
                 context.progress(
                     f"waiting until the API shows the static pods of {name} as Ready instead: {pods.reason}"
                 )
-            return self.missing(hosts[name], await read_static_pods(context.cluster, name), patient=patient)
+            return self.missing(host, await read_static_pods(context.cluster, name), patient=patient)
 
         return missing
 
-    def missing(self, host: Maybe[HostFacts], mirrors: tuple[StaticPod, ...], *, patient: bool = True) -> str | None:
+    def missing(self, host: HostFacts, mirrors: tuple[StaticPod, ...], *, patient: bool = True) -> str | None:
         """Say what is missing, the API server first. `mirrors` are this node's static pods as the API shows them.
 
         `patient`: wait for a kubelet that does not say which pods it runs; otherwise judge by `mirrors`.
         """
-        apiserver = host if isinstance(host, Unknown) else host.apiserver
+        apiserver = host.apiserver
         if not isinstance(apiserver, Apiserver):
             return f"the API server on the node does not answer: {apiserver.reason}"
         if not apiserver.ready or apiserver.version != self.version:
@@ -107,14 +109,12 @@ class WaitControlPlane(Step):
         return None
 
 
-def _kubelets_pods(host: Maybe[HostFacts]) -> Maybe[tuple[StaticPod, ...]]:
-    components = host if isinstance(host, Unknown) else host.components
-    return components if isinstance(components, Unknown) else components.pods
+def _kubelets_pods(host: HostFacts) -> Maybe[tuple[StaticPod, ...]]:
+    return host.components if isinstance(host.components, Unknown) else host.components.pods
 
 
-def _health(host: Maybe[HostFacts]) -> Mapping[str, str]:
-    components = host if isinstance(host, Unknown) else host.components
-    return {} if isinstance(components, Unknown) else components.health
+def _health(host: HostFacts) -> Mapping[str, str]:
+    return {} if isinstance(host.components, Unknown) else host.components.health
 
 
 def _first(problems: Iterable[str | None]) -> str | None:
@@ -280,8 +280,7 @@ class WaitKubeletConfigAccess(Step):
         asked = machine(context.control_planes[0])
 
         async def missing() -> str | None:
-            host = (await probe_hosts(context.nodes, [asked], self.READS))[asked.name]
-            answer = host if isinstance(host, Unknown) else host.kubelet_config_access
+            answer = (await probe_host(context.nodes, asked, *self.READS)).kubelet_config_access
             if isinstance(answer, Unknown):
                 return f"{asked.name} could not ask: {answer.reason}"
             return None if answer else f"{asked.name} may not read it"
@@ -317,8 +316,8 @@ class WaitNode(Step):
                 return "the Node is not Ready"
             if self.version is not None:
                 return None
-            hosts = await probe_hosts(context.nodes, [machine(context.node)], self.READS)
-            return why_ready_is_stale(raw, hosts[node.name])
+            host = await probe_host(context.nodes, machine(context.node), *self.READS)
+            return why_ready_is_stale(raw, host.system)
 
         if self.version is None:
             await context.until(f"{context.node.name} Ready", self.timeout_seconds, missing)
@@ -329,19 +328,16 @@ class WaitNode(Step):
             await context.until(what, self.timeout_seconds, missing, every_seconds=0.5, conclusive=True)
 
 
-def why_ready_is_stale(node: Json, host: Maybe[HostFacts]) -> str | None:
+def why_ready_is_stale(node: Json, system: Maybe[System]) -> str | None:
     """Say why the Node's Ready condition may be left from an earlier kubelet. A kubelet posts its status when it
     starts, and Ready only once its container manager runs. Both times are by the node's clock.
     """
-    system = host if isinstance(host, Unknown) else host.system
     if isinstance(system, Unknown):
         return f"it is unknown whether the kubelet runs: {system.reason}"
     if system.kubelet_seconds is None:
         return "the Node is still Ready, but its kubelet is not running: see `journalctl -u kubelet` there"
     started = system.clock - system.kubelet_seconds - _ROUNDING_SECONDS
-    posted = (
-        condition.get("lastHeartbeatTime") for condition in node["status"]["conditions"] if condition["type"] == "Ready"
-    )
-    if any(time and datetime.fromisoformat(time).timestamp() < started for time in posted):
+    posted = condition_of(node, "Ready").get("lastHeartbeatTime")
+    if posted and datetime.fromisoformat(posted).timestamp() < started:
         return f"the kubelet has not posted the Node's status since it started {system.kubelet_seconds} s ago"
     return None

@@ -66,7 +66,7 @@ def test_mirror_pods_have_to_be_ready_when_the_kubelet_does_not_answer(silent: U
 @pytest.mark.parametrize(
     ("found", "mirrors", "message"),
     [
-        (Unknown("no ssh"), PODS, "answer"),
+        (HostFacts(apiserver=Unknown("no ssh")), PODS, "answer"),
         (replace(host(), apiserver=Unknown("no curl")), PODS, "curl"),
         (
             replace(host(), apiserver=replace(READY, ready=False, said="[-]etcd failed")),

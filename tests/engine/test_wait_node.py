@@ -44,7 +44,7 @@ async def test_a_kubelet_that_exits_after_its_restart_stops_the_run() -> None:
 def test_ready_must_be_as_new_as_the_kubelet(heartbeat: str, kubelet_seconds: int | None, problem: str) -> None:
     ready = {"type": "Ready", "status": "True", "lastHeartbeatTime": f"2026-01-01T{heartbeat}Z"}
     host = HostFacts(system=System(clock=NOW, kubelet_seconds=kubelet_seconds))
-    said = why_ready_is_stale({"status": {"conditions": [ready]}}, host)
+    said = why_ready_is_stale({"status": {"conditions": [ready]}}, host.system)
     assert problem in (said or "") if problem else said is None
 
 

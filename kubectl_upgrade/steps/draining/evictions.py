@@ -27,14 +27,13 @@ from kubectl_upgrade.steps.draining.refusals import Refusals
 from kubectl_upgrade.steps.draining.surge import Surge, surged_deployment
 from kubectl_upgrade.steps.draining.waiting import time_to_terminate, wait_for
 from kubectl_upgrade.steps.local_data import begin_drain
-from kubectl_upgrade.text.formatting import some_of
+from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.workloads.evictions.holds import Hold
 from kubectl_upgrade.workloads.health import Workload
 from kubectl_upgrade.workloads.replicas import identity
 from kubectl_upgrade.workloads.shared_list import SharedList
 from kubectl_upgrade.world import Json
 
-_FORBIDDEN = 403
 _MAX_REASONS_SHOWN = 5
 # seconds before an eviction that was refused is tried again; the pause grows each time (kubectl drain: always 5 s)
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 15.0
@@ -218,8 +217,7 @@ class Evictions:
         reasons += await self._describe_terminating([pod for pod in pods if _is_terminating(pod)])
         if self._evicted_last.waiting:
             reasons.append(self._evicted_last.describe())
-        count = "1 pod" if len(pods) == 1 else f"{len(pods)} pods"
-        return f"{count} left ({'; '.join(reasons[:_MAX_REASONS_SHOWN]) or 'evicted just now'})"
+        return f"{several(len(pods), 'pod')} left ({'; '.join(reasons[:_MAX_REASONS_SHOWN]) or 'evicted just now'})"
 
     async def _find_holds(self, pods: Sequence[Json]) -> dict[str, Hold]:
         """Hold the pods that a rolling restart is replacing, and those that their workload cannot spare yet."""
@@ -242,7 +240,7 @@ class Evictions:
             # The API refuses evictions in a namespace that is being deleted. Its pods terminate anyway: wait, as
             # kubectl drain does.
             is_namespace_deleted = "is being terminated" in error.message
-            if error.status == _FORBIDDEN and not error.starting and not is_namespace_deleted:
+            if error.is_forbidden and not is_namespace_deleted:
                 raise EvictionRefusedError(error.message, error.fix) from error
             pause = _PAUSE_GROWTH * self._pauses[uid] if uid in self._pauses else _FIRST_PAUSE
             self._pauses[uid] = min(pause, _LONGEST_PAUSE)

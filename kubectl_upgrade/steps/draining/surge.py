@@ -6,12 +6,12 @@ template's is being replaced, and making them equal again cancels that. A Deploy
 ReplicaSets, however often it is moved.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
 from kubectl_upgrade.facts.pods.read import match_labels
-from kubectl_upgrade.facts.raw_objects import is_ready
+from kubectl_upgrade.facts.raw_objects import condition_of, is_ready
 from kubectl_upgrade.model.awaited import AwaitedPod
 from kubectl_upgrade.model.errors import ApiError, ConflictError, NotFoundError
 from kubectl_upgrade.model.names import SURGE_ANNOTATION
@@ -123,7 +123,8 @@ class Surge:
         ]
         self.awaited[pod["metadata"]["uid"]] = [AwaitedPod.of(new_pod) for new_pod in new]
         causes = [f"{new_pod['metadata']['name']}: {reason_of(new_pod)}" for new_pod in new]
-        causes += map(reason_and_message, _conditions(deployment, "ReplicaFailure"))
+        if failure := condition_of(deployment, "ReplicaFailure"):
+            causes.append(reason_and_message(failure))
         if self.falls_back and is_ready(pod) and await self._lacks_capacity(name, deployment, new):
             return await self._give_up(name, pod, f"there is no capacity for a second pod ({causes[0]})")
         why = f"the new pod of Deployment {name} is not available" + (f" ({causes[0]})" if causes else "")
@@ -135,7 +136,7 @@ class Surge:
         """Whether no node or no ResourceQuota has room for the new pod."""
         if pending := next((pod for pod in map(replica, new) if pod and pod.unschedulable), None):
             return not await self.context.replicas.may_get_node(self.context.node.name, pending)
-        if not any(_conditions(deployment, "ReplicaFailure")):
+        if not condition_of(deployment, "ReplicaFailure"):
             self._rejected_since.pop(name, None)
             return False
         now = self.context.clock.monotonic()
@@ -247,9 +248,3 @@ def _may_take_over(deployment: Json) -> bool:
     """
     serves = bool(deployment.get("status", {}).get("readyReplicas"))
     return serves and not has_stalled(deployment) and not _is_rolled_out(deployment)
-
-
-def _conditions(deployment: Json, kind: str) -> Iterator[Json]:
-    return (
-        condition for condition in deployment.get("status", {}).get("conditions") or () if condition["type"] == kind
-    )

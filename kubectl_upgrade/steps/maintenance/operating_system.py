@@ -7,7 +7,7 @@ from typing import Literal
 from kubectl_upgrade.decisions.clocks import TOKEN_SECONDS, ClockOffset, agreed_offset, skew
 from kubectl_upgrade.decisions.wait_limit import RECOVERY_CAP_SECONDS, WaitLimit
 from kubectl_upgrade.facts.nodes import node_object
-from kubectl_upgrade.facts.probe_hosts import probe_hosts
+from kubectl_upgrade.facts.probe_hosts import probe_host, probe_hosts
 from kubectl_upgrade.facts.raw_objects import is_ready, namespaced_name
 from kubectl_upgrade.model.cluster.apiserver import Apiserver
 from kubectl_upgrade.model.cluster.nodes import NodeObject
@@ -150,14 +150,13 @@ class WaitMachine(Step):
         name = context.node.name
 
         async def missing() -> str | None:
-            host = (await probe_hosts(context.nodes, [machine(context.node)], self.READS[:2]))[name]
-            boot = host if isinstance(host, Unknown) else host.boot
+            host = await probe_host(context.nodes, machine(context.node), "boot", "apiserver")
+            boot, apiserver = host.boot, host.apiserver
             if isinstance(boot, Unknown):
                 return boot.reason
             node = node_object(await read_node(context))
             if outdated := self._outdated(node, boot):
                 return outdated
-            apiserver = host.apiserver if isinstance(host, HostFacts) else None
             if isinstance(context.node, ControlPlane) and not (isinstance(apiserver, Apiserver) and apiserver.ready):
                 return "its API server is not ready"
             wrong = await _wrong_clock(context)
@@ -178,8 +177,7 @@ class WaitMachine(Step):
         return None
 
     async def _report_reboot(self, context: StepContext) -> None:
-        host = (await probe_hosts(context.nodes, [machine(context.node)], self.READS[2:]))[context.node.name]
-        reboot = host.reboot if isinstance(host, HostFacts) else host
+        reboot = (await probe_host(context.nodes, machine(context.node), "reboot")).reboot
         if not isinstance(reboot, Reboot):
             return
         for reason in reboot.reasons:
