@@ -72,7 +72,7 @@ def test_kubeconfig_is_found_as_kubectl_finds_it(api: Api, tmp_path: Path, monke
     ("text", "message"),
     [
         ("", "no configuration has been provided"),
-        ("[", "flow"),
+        ("[", "line 2, column 1: did not find expected node content"),
         ("a: b", "no configuration has been provided"),
         ("- 1", "it is not a mapping"),
         ("clusters: [{name: a}, {name: a}]", 'duplicate name "a"'),
