@@ -221,21 +221,14 @@ class RealClock(Clock):
 class Journal(Protocol):
     """The history of one run in the state directory. The engine writes an entry before and after each action."""
 
-    @property
-    def run(self) -> str:
-        """Run id, 32 hexadecimal digits."""
-
-    @property
-    def nonce(self) -> str:
-        """The secret that allows its holder to resume the run."""
-
-    @property
-    def digest(self) -> str:
-        """The digest of the plan, as it was given to `begin` or `adopt`."""
-
-    @property
-    def damaged(self) -> str:
-        """The file that the damaged end of the history was moved to; empty when there was no damage."""
+    run: str
+    """run id, 32 hexadecimal digits"""
+    nonce: str
+    """the secret that allows its holder to resume the run"""
+    digest: str
+    """the digest of the plan, as it was given to `begin` or `adopt`"""
+    damaged: str
+    """the file that the damaged end of the history was moved to; empty when there was no damage"""
 
     async def append(self, entry: Json) -> None:
         """Write one entry to disk. StepError when that fails; the history is unchanged then."""

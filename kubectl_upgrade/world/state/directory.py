@@ -172,37 +172,19 @@ class DirectoryJournal(Journal):
     """One run's directory. It stays locked until close()."""
 
     def __init__(self, folder: Path, lock: int, lines: JournalFile) -> None:
-        self._folder = folder
-        self._run_file = _read_run_file(folder / "run.json")
+        about = _read_run_file(folder / "run.json")
+        self.run, self.nonce, self.digest = about["run"], about["nonce"], about["digest"]
+        self.damaged = str(lines.set_aside or "")
+        self.folder = folder
         self._lock = lock
         self._lines = lines
 
-    @property
-    def run(self) -> str:
-        return str(self._run_file["run"])
-
-    @property
-    def nonce(self) -> str:
-        return str(self._run_file["nonce"])
-
-    @property
-    def digest(self) -> str:
-        return str(self._run_file["digest"])
-
-    @property
-    def folder(self) -> Path:
-        return self._folder
-
-    @property
-    def damaged(self) -> str:
-        return str(self._lines.set_aside or "")
-
     async def append(self, entry: Json) -> None:
-        with _explain_errors(self._folder, "nothing new was started, and the nodes keep a record of what was done"):
+        with _explain_errors(self.folder, "nothing new was started, and the nodes keep a record of what was done"):
             await asyncio.to_thread(self._lines.append, entry)
 
     async def keep(self, name: str, text: str) -> str:
-        path = self._folder / name
+        path = self.folder / name
         with _explain_errors(path, "this file is lost"):
             await asyncio.to_thread(_write, path, text)
         return str(path)
@@ -212,10 +194,10 @@ class DirectoryJournal(Journal):
 
     async def finish(self) -> None:
         def forget() -> None:
-            (self._folder.parent / "unfinished").unlink(missing_ok=True)
-            sync(self._folder.parent)
+            (self.folder.parent / "unfinished").unlink(missing_ok=True)
+            sync(self.folder.parent)
 
-        with _explain_errors(self._folder, "the run itself has succeeded"):
+        with _explain_errors(self.folder, "the run itself has succeeded"):
             await asyncio.to_thread(forget)
 
     async def close(self) -> None:
