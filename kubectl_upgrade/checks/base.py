@@ -1,8 +1,10 @@
 """The types that describe a check, its input and its findings, and helpers that many checks share."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from enum import Enum
+from functools import wraps
 from typing import Literal
 
 from kubectl_upgrade.decisions.wait_limit import DRAIN_CAP_SECONDS, RECOVERY_CAP_SECONDS
@@ -71,18 +73,8 @@ class Check:
     """it also checks workers that are excluded from the plan"""
     only_upgrades: bool = False
     """it concerns how kubeadm upgrades, or what the new version removes, so rollbacks and maintenance skip it"""
-    only_rollbacks: bool = False
-    """it compares the cluster with the backup that a rollback restores, so upgrades skip it"""
-    only_planning: bool = False
-    """it explains a choice of the planner, so `apply` skips it"""
-    only_updates: bool = False
-    """it runs only for plans that install operating system updates"""
-    only_reboots: bool = False
-    """it runs only for plans that reboot nodes"""
-    only_containerd: bool = False
-    """it runs only for plans that change containerd"""
-    only_uploads: bool = False
-    """it runs only for plans that upload a downloads directory"""
+    only_if: tuple[Literal["planning", "rollback", "updates", "reboots", "containerd", "uploads"], ...] = ()
+    """it runs only if these fields of CheckContext are set. With `planning`, it explains a choice of the planner"""
     reconfigures: bool = False
     """with `only_upgrades`: a reconfiguration runs it, too"""
     at_kubelet_start: bool = False
@@ -96,15 +88,11 @@ class Check:
 
     def concerns(self, context: CheckContext) -> bool:
         """Whether this check applies to the plan."""
-        if (self.only_planning and not context.planning) or (self.only_containerd and not context.containerd):
-            return False
-        if (self.only_updates and not context.updates) or (self.only_reboots and not context.reboots):
-            return False
-        if self.only_uploads and not context.uploads:
+        if not all(getattr(context, name) for name in self.only_if):
             return False
         if self.only_upgrades and (context.rollback or context.same_version):
             return self.reconfigures and context.reconfigures
-        return context.rollback or not self.only_rollbacks
+        return True
 
     @property
     def name(self) -> str:
@@ -218,6 +206,11 @@ class CheckContext:
     """the version of containerd that the plan installs; only a minor version if no patch version could be chosen"""
 
     @property
+    def versions(self) -> tuple[Version, ...]:
+        """The intermediate versions, and then the target."""
+        return (*self.intermediate_versions, self.target)
+
+    @property
     def restarts_control_planes(self) -> bool:
         """False if the plan only upgrades the remaining workers."""
         return self.drains_all or not self.control_planes_done
@@ -265,6 +258,23 @@ def finding_on(names: Sequence[str], level: Level, message: str, fix: str = "", 
     if len(names) == 1:
         return Finding(level, message, names[0], fix, diff=diff)
     return Finding(level, f"{some_of(names)}: {message}" if names else message, fix=fix, diff=diff)
+
+
+def merge_nodes[**P](find: Callable[P, Iterable[Finding]]) -> Callable[P, Iterator[Finding]]:
+    """Decorator that merges the findings which differ only in their node and its losses, as `finding_on` does."""
+
+    @wraps(find)
+    def merged(*args: P.args, **kwargs: P.kwargs) -> Iterator[Finding]:
+        alike = defaultdict[Finding, list[Finding]](list)
+        for finding in find(*args, **kwargs):
+            alike[replace(finding, node=None, losses=())].append(finding)
+        for shared, findings in alike.items():
+            names = [finding.node for finding in findings if finding.node]
+            losses = tuple(loss for finding in findings for loss in finding.losses)
+            on_all = finding_on(names, shared.level, shared.message, shared.fix, shared.diff)
+            yield replace(on_all, waivable=shared.waivable, losses=losses)
+
+    return merged
 
 
 # with its name, a value has to fit into the 1000 characters of a line in a plan

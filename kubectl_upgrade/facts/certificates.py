@@ -8,7 +8,7 @@ from hashlib import sha256
 
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.text.parse_errors import parse_failure
@@ -72,7 +72,7 @@ def _request(raw: Json) -> _Request | None:
 
 def unrenewed_serving_certificates(facts: Facts) -> tuple[str, ...]:
     """One line for the summary of a run; none if every kubelet that was asked rotates its serving certificate."""
-    answers = ((name, host.certificates) for name, host in facts.hosts.items() if isinstance(host, HostFacts))
+    answers = ((name, host.certificates) for name, host in facts.known_hosts.items())
     ends = [(pki.serving_ends, name) for name, pki in answers if isinstance(pki, Certificates) and pki.serving_ends]
     if not ends:
         return ()

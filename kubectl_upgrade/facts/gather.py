@@ -143,7 +143,7 @@ async def ask_for_images(world: World, facts: Facts, wanted: Iterable[str]) -> F
     """Adds to the facts whether control planes can pull these images. Images that are known already are not asked for
     again.
     """
-    before = {name: host.images for name, host in facts.hosts.items() if isinstance(host, HostFacts)}
+    before = {name: host.images for name, host in facts.known_hosts.items()}
     known = {image for images in before.values() if not isinstance(images, Unknown) for image in images}
     question = images_question(image for image in wanted if image not in known)
     if not question:

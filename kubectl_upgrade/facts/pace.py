@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from kubectl_upgrade.model.cluster.etcd import Etcd
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 
 
@@ -27,7 +27,7 @@ def pace_of(facts: Facts, *, timed: bool) -> Pace:
     if not isinstance(facts.pods, Unknown):
         for pod in facts.pods:
             grace[pod.node] = max(grace.get(pod.node, 0), pod.grace_seconds)
-    hosts = [host for node in facts.control_planes if isinstance(host := facts.hosts.get(node.name), HostFacts)]
+    hosts = facts.control_plane_hosts.values()
     answers = [host.asked[1] - host.asked[0] for host in hosts if timed and not isinstance(host.asked, Unknown)]
     return Pace(
         grace_seconds=grace,

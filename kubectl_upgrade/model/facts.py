@@ -127,6 +127,17 @@ class Facts:
         return tuple(node for node in self.nodes if not node.windows)
 
     @property
+    def known_hosts(self) -> dict[str, HostFacts]:
+        """The nodes that were probed and have responded, by name."""
+        return {name: host for name, host in self.hosts.items() if isinstance(host, HostFacts)}
+
+    @property
+    def control_plane_hosts(self) -> dict[str, HostFacts]:
+        """The control planes that were probed and have responded, by name. nodes-reachable reports the others."""
+        hosts = ((node.name, self.hosts.get(node.name)) for node in self.control_planes)
+        return {name: host for name, host in hosts if isinstance(host, HostFacts)}
+
+    @property
     def goes_on_from(self) -> Version:
         """The oldest version in kubeadm-config or of an API server, taking emulation into account. The next upgrade
         starts from this version, so that it completes an unfinished hop.
@@ -152,7 +163,7 @@ class Facts:
     @property
     def etcd_member_count(self) -> int:
         """The number of members of a stacked etcd, including learners and members that run on no control plane node."""
-        answers = (host.etcd for host in self.hosts.values() if isinstance(host, HostFacts))
+        answers = (host.etcd for host in self.known_hosts.values())
         return max((len(self.control_planes), *(len(etcd.members) for etcd in answers if isinstance(etcd, Etcd))))
 
     @property
@@ -161,7 +172,7 @@ class Facts:
         upgrade a member if etcd.local.imageTag names the minor that it already runs.
         """
         pinned = etcd_version(self.kubeadm_config.etcd_image_tag)
-        answers = ((name, host.etcd) for name, host in self.hosts.items() if isinstance(host, HostFacts))
+        answers = ((name, host.etcd) for name, host in self.known_hosts.items())
         members = ((name, etcd, etcd_version(etcd.version)) for name, etcd in answers if isinstance(etcd, Etcd))
         return tuple(
             (name, etcd, version)

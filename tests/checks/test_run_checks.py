@@ -22,10 +22,7 @@ from tests.support.sample_facts import sample_facts
 def test_a_healthy_cluster_passes_every_check() -> None:
     check_results = run_checks(sample_facts(), CheckContext(TARGET))
     assert {check_result.check for check_result in check_results} == {
-        name
-        for name, check in CHECKS.items()
-        if not (check.only_rollbacks or check.only_updates or check.only_reboots or check.only_containerd)
-        and not check.only_uploads
+        name for name, check in CHECKS.items() if set(check.only_if) <= {"planning"}
     }
     assert {
         (check_result.check, check_result.result) for check_result in check_results if check_result.result != "pass"

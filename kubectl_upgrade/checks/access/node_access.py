@@ -162,9 +162,7 @@ def node_identity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     to a node. In addition, kubeadm before 1.32 cannot determine the name of a node whose kubelet authenticates without
     a client certificate.
     """
-    needs_certificate = [
-        version for version in (*context.intermediate_versions, context.target) if version < _NAME_FROM_API_SINCE
-    ]
+    needs_certificate = [version for version in context.versions if version < _NAME_FROM_API_SINCE]
     for node, host in answering_nodes(facts):
         if host.identity == NOT_ASKED:
             continue
@@ -197,9 +195,8 @@ def nodes_initialised(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     kubeadm can only upgrade nodes that it has set up, and would break any other node.
     """
     roles = {node.name: node.control_plane for node in facts.nodes}
-    for name, host in facts.hosts.items():
-        if not isinstance(host, Unknown):  # nodes-reachable reports it
-            yield from _kubeadm_problems(name, host, control_plane=roles[name])
+    for name, host in facts.known_hosts.items():
+        yield from _kubeadm_problems(name, host, control_plane=roles[name])
 
 
 def _kubeadm_problems(name: str, host: HostFacts, *, control_plane: bool) -> Iterator[Finding]:

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, merge_nodes, systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.host.system import PACKAGES_FOLDER
@@ -35,13 +35,13 @@ def install_hint(binaries: Iterable[str]) -> str:
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"))
+@merge_nodes
 def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """Every node has the binaries that the steps need, such as tar and cmp.
 
     A minimal installation of RHEL has no tar, so the backup of etcd fails. Without cmp, every file in /etc/kubernetes
     would count as changed.
     """
-    alike = defaultdict[tuple[str, ...], list[str]](list)
     for node, host, system in systems(facts):
         missing = set(system.missing_binaries) - FOR_TRIAL
         if not (isinstance(host.packages, Packages) and host.packages.family in {DNF.name, ZYPPER.name}):
@@ -49,12 +49,12 @@ def required_binaries(facts: Facts, _: CheckContext) -> Iterator[Finding]:
         if not node.control_plane:
             missing -= _FOR_CONTROL_PLANES
         if missing:
-            alike[tuple(sorted(missing))].append(node.name)
-    for names, nodes in alike.items():
-        yield finding_on(nodes, Level.BLOCKER, f"not installed: {', '.join(names)}", install_hint(names))
+            message = f"not installed: {', '.join(sorted(missing))}"
+            yield Finding(Level.BLOCKER, message, node.name, install_hint(missing))
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"))
+@merge_nodes
 def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """/var/lib/upgrade-cp is not on a file system that is mounted with noexec.
 
@@ -64,22 +64,19 @@ def noexec_mount(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if context.same_version and not context.containerd:
         return
     binaries = "containerd" if context.same_version else "kubeadm and kubelet"
-    alike = defaultdict[str, list[str]](list)
+    directory = PACKAGES_FOLDER
+    fix = (
+        f"allow execution in that directory only: `mkdir -p -m 700 {directory} && mount --bind {directory} "
+        f"{directory} && mount -o remount,bind,exec {directory}`; add it to /etc/fstab if the plan reboots nodes"
+    )
     for node, _, system in systems(facts):
         if system.noexec_mount:
-            alike[system.noexec_mount].append(node.name)
-    for mount, nodes in alike.items():
-        directory = PACKAGES_FOLDER
-        yield finding_on(
-            nodes,
-            Level.BLOCKER,
-            f"{mount} is mounted with noexec, so the new {binaries} cannot run in {directory}",
-            f"allow execution in that directory only: `mkdir -p -m 700 {directory} && mount --bind {directory} "
-            f"{directory} && mount -o remount,bind,exec {directory}`; add it to /etc/fstab if the plan reboots nodes",
-        )
+            message = f"{system.noexec_mount} is mounted with noexec, so the new {binaries} cannot run in {directory}"
+            yield Finding(Level.BLOCKER, message, node.name, fix)
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"))
+@merge_nodes
 def file_access(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """No security profile denies curl or tar access to the files that the steps use.
 
@@ -87,7 +84,6 @@ def file_access(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     directories. curl then cannot read etcd's client certificate, so the quorum check fails before the first control
     plane is upgraded. Each node lets both binaries try these paths, and is left unchanged.
     """
-    alike = defaultdict[tuple[str, str, tuple[str, ...]], list[str]](list)
     for node, host, system in systems(facts):
         downloads = isinstance(host.packages, Packages) and host.packages.family == BINARY.name
         directories = defaultdict[tuple[str, str], list[str]](list)
@@ -96,10 +92,9 @@ def file_access(facts: Facts, _: CheckContext) -> Iterator[Finding]:
             if node.control_plane or downloads or denied.directory == _PIPES:
                 directories[denied.binary, denied.confinement].append(denied.directory)
         for (binary, confinement), paths in directories.items():
-            alike[binary, confinement, tuple(paths)].append(node.name)
-    for (binary, confinement, where), nodes in alike.items():
-        cause, fix = _cause_and_fix(binary, confinement)
-        yield finding_on(nodes, Level.BLOCKER, f"{binary} cannot use the files in {', '.join(where)}: {cause}", fix)
+            cause, fix = _cause_and_fix(binary, confinement)
+            message = f"{binary} cannot use the files in {', '.join(paths)}: {cause}"
+            yield Finding(Level.BLOCKER, message, node.name, fix)
 
 
 _PIPES = "/dev/fd"

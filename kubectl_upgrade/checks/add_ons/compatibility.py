@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, merge_nodes
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -72,19 +72,17 @@ def _minor(line: str) -> int:
     return int(line.partition(".")[2])
 
 
+@merge_nodes
 def _old_cri_o(facts: Facts, target: Version) -> Iterator[Finding]:
-    nodes: dict[str, list[str]] = {}
     for node in facts.linux:
-        if match := re.match(r"cri-o://v?([0-9]+\.[0-9]+\.[0-9]+)", node.runtime):
-            nodes.setdefault(match[1], []).append(node.name)
-    for version, names in nodes.items():
-        if (behind := target.minors_above(Version.parse(version))) > 0:
-            yield finding_on(
-                names,
-                Level.WARN,
-                f"CRI-O {version} is {several(behind, 'minor')} behind Kubernetes {target.line}, and is not upgraded",
-                _cri_o_advice(Version.parse(version), target),
-            )
+        match = re.match(r"cri-o://v?([0-9]+\.[0-9]+\.[0-9]+)", node.runtime)
+        if not match:
+            continue
+        running = Version.parse(match[1])
+        if (behind := target.minors_above(running)) > 0:
+            lag = f"{several(behind, 'minor')} behind Kubernetes {target.line}"
+            message = f"CRI-O {running.bare} is {lag}, and is not upgraded"
+            yield Finding(Level.WARN, message, node.name, _cri_o_advice(running, target))
 
 
 def _cri_o_advice(running: Version, target: Version) -> str:

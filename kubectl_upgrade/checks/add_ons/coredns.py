@@ -96,7 +96,7 @@ def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Cor
     # a patch upgrade uses a kubeadm of the current minor version
     current = facts.kubeadm_config.kubernetes_version.minor
     lines = range(min(context.target.minor, current + 1), context.target.minor + 1)
-    chosen = {version.minor: version for version in (*context.intermediate_versions, context.target)}
+    chosen = {version.minor: version for version in context.versions}
     hops = [_migration(facts.kubeadm_config, line, chosen.get(line)) for line in lines]
     problems = list(_migration_problems(facts, images[0], corefile, hops[0]))
     # in later hops, each kubeadm finds the CoreDNS version that the previous one installed

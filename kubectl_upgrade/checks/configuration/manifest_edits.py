@@ -32,13 +32,12 @@ class ManifestEdits(NamedTuple):
 def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
     """Control plane → the names of the edits that a plan keeps there."""
     return {
-        node.name: tuple(
+        node: tuple(
             manifest_setting(edits.component, edit.what)
             for edits in manifest_edits(facts, host, target)
             for edit in edits.kept
         )
-        for node in facts.control_planes
-        if isinstance(host := facts.hosts.get(node.name), HostFacts)
+        for node, host in facts.control_plane_hosts.items()
     }
 
 

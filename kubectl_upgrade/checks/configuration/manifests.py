@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, merge_nodes
 from kubectl_upgrade.checks.configuration.manifest_edits import manifest_edits
 from kubectl_upgrade.decisions.kept_settings import manifest_setting
 from kubectl_upgrade.model.cluster.kubeadm_config import SECTIONS, KubeadmConfig
@@ -133,6 +133,7 @@ _EDIT = "kubectl -n kube-system edit cm kubeadm-config"
     on_nodes=("rendered", "flags"),
     only_upgrades=True,
 )
+@merge_nodes
 def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """An upgrade does not lose manual edits of static pod manifests.
 
@@ -147,16 +148,11 @@ def manifests_as_rendered(facts: Facts, context: CheckContext) -> Iterator[Findi
     """
     if not context.restarts_control_planes:
         return
-    alike = defaultdict[Finding, list[str]](list)
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or host.rendered == NOT_ASKED:
-            continue  # nodes-reachable reports it; `apply` only accepts the manifests that were compared
+    for node, host in facts.control_plane_hosts.items():
+        if host.rendered == NOT_ASKED:
+            continue  # `apply` only accepts the manifests that were compared
         for finding in _manifest_findings(facts, host, context):
-            alike[finding].append(node.name)
-    for shared, nodes in alike.items():
-        losses = tuple(f"{node}: {loss}" for node in nodes for loss in shared.losses)
-        yield replace(finding_on(nodes, shared.level, shared.message, shared.fix, shared.diff), losses=losses)
+            yield replace(finding, node=node, losses=tuple(f"{node}: {loss}" for loss in finding.losses))
 
 
 def _manifest_findings(facts: Facts, host: HostFacts, context: CheckContext) -> Iterator[Finding]:
@@ -283,21 +279,20 @@ def configured_paths(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     Similarly, if kubeadm-config refers to a client certificate for an external etcd that exists on only one control
     plane, the other API servers do not start (https://github.com/kubernetes-sigs/kubespray/issues/11500).
     """
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or host.configured_paths == NOT_ASKED:
-            continue  # nodes-reachable reports it, or `apply` is running, which does not read this fact
+    for node, host in facts.control_plane_hosts.items():
+        if host.configured_paths == NOT_ASKED:
+            continue  # `apply` does not read this fact
         paths = host.configured_paths
         if isinstance(paths, Unknown):
             message = f"could not check the files that kubeadm-config refers to: {paths.reason}"
-            yield Finding(Level.WARN, message, node.name, "fix that, then plan again")
+            yield Finding(Level.WARN, message, node, "fix that, then plan again")
             continue
         if paths.etcd_data and not _patched(host, "etcd"):
             yield Finding(
                 _level(host),
                 f"etcd's data is in {paths.etcd_data}, but kubeadm-config specifies {facts.kubeadm_config.etcd_data}, "
                 "so kubeadm would start etcd with a different database",
-                node.name,
+                node,
                 f"if every control plane uses that directory, set etcd.local.dataDir to {paths.etcd_data}: {_EDIT}; "
                 "otherwise add a patch for etcd to /etc/kubernetes/patches on this node",
             )
@@ -306,7 +301,7 @@ def configured_paths(facts: Facts, _: CheckContext) -> Iterator[Finding]:
                 _level(host),
                 f"kubeadm-config refers to files that are missing on this node: {', '.join(paths.missing)}; the "
                 "components that need them would not start",
-                node.name,
+                node,
                 f"create them at the same paths on every control plane, or correct kubeadm-config: {_EDIT}",
             )
 

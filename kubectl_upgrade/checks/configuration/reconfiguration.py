@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, diff_of, finding_on, merge_nodes
 from kubectl_upgrade.checks.configuration.config_maps import HAS_ADD_ON_PHASES
 from kubectl_upgrade.decisions.reconfiguration import (
     new_add_ons,
@@ -12,7 +12,7 @@ from kubectl_upgrade.decisions.reconfiguration import (
     new_settings,
     rendered_control_planes,
 )
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings, Rendered
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
@@ -90,8 +90,8 @@ def _change_finding(nodes: Sequence[str], what: str, configuration: str, differe
 def _unread(facts: Facts) -> Iterator[Finding]:
     """Changes of kubelet-config that cannot reach a kubelet, because it does not read kubeadm's file."""
     alike = defaultdict[tuple[str, tuple[Difference, ...]], list[str]](list)
-    for name, host in facts.hosts.items():
-        if isinstance(host, HostFacts) and isinstance(host.kubelet_settings, KubeletSettings):
+    for name, host in facts.known_hosts.items():
+        if isinstance(host.kubelet_settings, KubeletSettings):
             path = "another file" if isinstance(host.kubelet_config, Unknown) else host.kubelet_config.path
             if host.kubelet_settings.unread:
                 alike[path, host.kubelet_settings.unread].append(name)
@@ -106,30 +106,26 @@ def _unread(facts: Facts) -> Iterator[Finding]:
         )
 
 
+@merge_nodes
 def _not_compared(facts: Facts) -> Iterator[Finding]:
     """Report control planes on which the manifests could not be compared with kubeadm's."""
-    alike = defaultdict[tuple[str, str], list[str]](list)
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or host.rendered == NOT_ASKED:
-            continue  # nodes-reachable reports it, or `apply` runs
+    for node, host in facts.control_plane_hosts.items():
         rendered = host.rendered
+        if rendered == NOT_ASKED:
+            continue  # `apply` does not read this fact
         if isinstance(rendered, Unknown):
-            alike[rendered.reason, "fix that, then plan again"].append(node.name)
+            why, fix = rendered.reason, "fix that, then plan again"
         elif rendered.cluster.minor < HAS_ADD_ON_PHASES:
             why = f"kubeadm before v1.{HAS_ADD_ON_PHASES} does not have the required phases"
-            alike[why, "reconfigure these control planes manually, as described in the kubeadm documentation"].append(
-                node.name
-            )
+            fix = "reconfigure these control planes manually, as described in the kubeadm documentation"
         elif not rendered.comparable:
-            alike[_versions(rendered), f"install kubeadm {rendered.cluster} on the node, then plan again"].append(
-                node.name
-            )
+            why, fix = _versions(rendered), f"install kubeadm {rendered.cluster} on the node, then plan again"
         elif rendered.earlier_etcd and rendered.differences.get("etcd"):
             why = f"kubeadm would downgrade etcd to {rendered.earlier_etcd}, so it does not update the etcd manifest"
-            alike[why, f"set etcd.local.imageTag to the running version: {_EDIT}"].append(node.name)
-    for (why, fix), nodes in alike.items():
-        yield finding_on(nodes, Level.BLOCKER, f"the control plane cannot be reconfigured: {why}", fix)
+            fix = f"set etcd.local.imageTag to the running version: {_EDIT}"
+        else:
+            continue
+        yield Finding(Level.BLOCKER, f"the control plane cannot be reconfigured: {why}", node, fix)
 
 
 def _versions(rendered: Rendered) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.certificates import Certificate, Certificates
 from kubectl_upgrade.model.names import PLAN_REPAIR
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
@@ -34,8 +34,8 @@ def certificates(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     text.
     """
     known: dict[str, Certificates] = {}
-    for name, host in facts.hosts.items():
-        answer = host.certificates if isinstance(host, HostFacts) else NOT_ASKED
+    for name, host in facts.known_hosts.items():
+        answer = host.certificates
         if isinstance(answer, Certificates):
             known[name] = answer
         elif answer != NOT_ASKED:

@@ -31,7 +31,7 @@ def cluster_endpoint(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if parts is None or facts.kubeadm_config.proxy_disabled or isinstance(facts.kube_proxy, Unknown):
         return
     endpoint = join_host_port(*parts)
-    hosts = [host for node in facts.control_planes if isinstance(host := facts.hosts.get(node.name), HostFacts)]
+    hosts = facts.control_plane_hosts.values()
     answers = [_answer(host, endpoint) for host in hosts if host.configured_paths != NOT_ASKED]
     others = dict.fromkeys(host.endpoint.endpoint for host in hosts if isinstance(host.endpoint, EndpointSeen))
     used = {f"admin.conf uses {other}": other for other in others}
@@ -76,12 +76,9 @@ def node_answers(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     noticed at the first wait after kubeadm has started.
     """
     stacked = facts.kubeadm_config.etcd == "stacked"
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if host is None or isinstance(host, Unknown):
-            continue  # nodes-reachable reports it
+    for name, host in facts.control_plane_hosts.items():
         for message, fix in _failed_queries(host, stacked=stacked):
-            yield Finding(Level.BLOCKER, message, node.name, f"on {node.name}: {fix}")
+            yield Finding(Level.BLOCKER, message, name, f"on {name}: {fix}")
     for node, host in answering_nodes(facts):
         if isinstance(host.system, Unknown):
             message = f"could not check the node's disks, swap, clock and packages: {host.system.reason}"

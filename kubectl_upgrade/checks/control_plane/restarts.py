@@ -17,7 +17,7 @@ from kubectl_upgrade.model.versions import Version
     reads=("kubeadm_config", "nodes", "static_pods"),
     on_nodes=("rendered", "endpoint"),
     only_upgrades=True,
-    only_planning=True,
+    only_if=("planning",),
 )
 def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Each control plane can be upgraded together with its kubelet, in one restart.
@@ -29,9 +29,8 @@ def one_restart(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """
     if not context.one_restart or not context.restarts_control_planes or lacks_control_plane(facts):
         return
-    versions = (*context.intermediate_versions, context.target)
-    for obstacle, hops in _one_restart_obstacles(facts, versions).items():
-        where = "" if len(hops) == len(versions) else f" in the upgrade to {' and '.join(map(str, hops))}"
+    for obstacle, hops in _one_restart_obstacles(facts, context.versions).items():
+        where = "" if len(hops) == len(context.versions) else f" in the upgrade to {' and '.join(map(str, hops))}"
         unheld = ", without holding connections" if len(facts.control_planes) == 1 else ""
         message = f"kubeadm restarts the components of each control plane one at a time{where}{unheld}: {obstacle}"
         yield Finding(Level.INFO, message)
@@ -51,7 +50,7 @@ def _one_restart_obstacles(facts: Facts, versions: Sequence[Version]) -> dict[st
     levels=(Level.INFO,),
     reads=("kubeadm_config", "nodes", "static_pods"),
     on_nodes=("endpoint", "rendered"),
-    only_planning=True,
+    only_if=("planning",),
 )
 def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Control plane kubelets can use the cluster's endpoint while kubeadm replaces their local API server.
@@ -63,7 +62,7 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
     """
     if context.same_version or not context.restarts_control_planes or lacks_control_plane(facts):
         return
-    if context.one_restart and not _one_restart_obstacles(facts, (*context.intermediate_versions, context.target)):
+    if context.one_restart and not _one_restart_obstacles(facts, context.versions):
         return  # kubeadm replaces nothing
     obstacle = endpoint_obstacle(facts) if endpoint_helps(facts) else None
     if obstacle:
@@ -71,7 +70,7 @@ def kubelets_via_endpoint(facts: Facts, context: CheckContext) -> Iterator[Findi
         yield Finding(Level.INFO, message, node=obstacle.node)
 
 
-@Check(levels=(Level.INFO,), reads=("nodes", "add_ons"), on_nodes=("host", "connection_hold"), only_planning=True)
+@Check(levels=(Level.INFO,), reads=("nodes", "add_ons"), on_nodes=("host", "connection_hold"), only_if=("planning",))
 def connection_hold(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """A single control plane can make clients wait while its API server restarts.
 

@@ -5,11 +5,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, merge_nodes
 from kubectl_upgrade.decisions.pod_destinations import Destinations
 from kubectl_upgrade.model.cluster.kept_pods import PRESSURE_SECONDS, KeptPod, KubeletRestarts, PodTrait
 from kubectl_upgrade.model.cluster.nodes import NodeObject, needs_drain
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import Version, image_version
@@ -96,11 +96,7 @@ def _hazards(restarts: KubeletRestarts) -> dict[Hazard, set[str]]:
 
 def _with_selinux(nodes: set[str], facts: Facts) -> set[str]:
     """A node that was not probed may have it, unless all that were do not."""
-    known = {
-        name: host.system.selinux
-        for name, host in facts.hosts.items()
-        if isinstance(host, HostFacts) and isinstance(host.system, System)
-    }
+    known = {name: host.system.selinux for name, host in facts.known_hosts.items() if isinstance(host.system, System)}
     presumed = not nodes & known.keys() or any(known.values())
     return {name for name in nodes if known.get(name, presumed)}
 
@@ -207,19 +203,17 @@ def _without_node(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield replace(finding, losses=tuple(sorted({pod.workload_name for pod in pods})))
 
 
+@merge_nodes
 def _pressure(facts: Facts, context: CheckContext, restarts: KubeletRestarts) -> Iterator[Finding]:
     """It names no pods, because the kubelet is evicting them."""
     pods = () if isinstance(facts.kept_pods, Unknown) else facts.kept_pods
     exposed = {pod.node for pod in pods if pod.is_evictable and "under-pressure" in pod.traits and pod.node in restarts}
-    alike = defaultdict[tuple[str, ...], list[str]](list)
+    outcome = f"`apply` waits up to {PRESSURE_SECONDS} s for it to end, then skips a worker or stops on a control plane"
+    fix = f"free up resources first; {'a rollback does not wait for that' if context.rollback else outcome}"
     for node in facts.nodes:
         if node.name in exposed:
-            alike[node.pressures].append(node.name)
-    outcome = f"`apply` waits up to {PRESSURE_SECONDS} s for it to end, then skips a worker or stops on a control plane"
-    for pressures, names in alike.items():
-        message = f"a kubelet that restarts under {' and '.join(pressures)} fails running pods"
-        fix = f"free up resources first; {'a rollback does not wait for that' if context.rollback else outcome}"
-        yield finding_on(names, Level.WARN, message, fix)
+            message = f"a kubelet that restarts under {' and '.join(node.pressures)} fails running pods"
+            yield Finding(Level.WARN, message, node.name, fix)
 
 
 def _finding(pods: Sequence[KeptPod], level: Level, what: str, fix: str = "") -> Finding:
@@ -243,7 +237,7 @@ def _kubelet_changes(
     nodes: Iterable[NodeObject], facts: Facts, context: CheckContext
 ) -> dict[tuple[Version, Version], list[str]]:
     """A kubelet's versions before and after a hop → the nodes on which the plan makes that change."""
-    hops = {*context.intermediate_versions, context.target}
+    hops = set(context.versions)
     # an unfinished hop is completed at the version that its API servers have reached
     lines = {facts.goes_on_from.line, *(version.line for version in hops)}
     servers = (image_version(pod.image) for pod in facts.static_pods if pod.component == "kube-apiserver")

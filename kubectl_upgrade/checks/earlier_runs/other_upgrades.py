@@ -67,8 +67,8 @@ def _foreign(node: NodeObject, ignored_runs: Collection[str]) -> Iterator[tuple[
 
 def _fences(facts: Facts) -> Iterator[tuple[str, str]]:
     """Each fenced node, and the short ID of its run."""
-    for name, host in facts.hosts.items():
-        if isinstance(host, HostFacts) and isinstance(host.run, RunRecord) and host.run.run:
+    for name, host in facts.known_hosts.items():
+        if isinstance(host.run, RunRecord) and host.run.run:
             yield name, host.run.run[:8]
 
 

@@ -30,7 +30,7 @@ _RECONFIGURE = "https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kube
     levels=(Level.BLOCKER, Level.WARN),
     reads=("nodes", "kube_proxy", "config_maps", "kubeadm_config", "add_ons"),
     on_nodes=("rendered", "saved_config_maps", "kubeadm", "kubeadm_objects"),
-    only_rollbacks=True,
+    only_if=("rollback",),
 )
 def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """kubeadm's ConfigMaps, its add-ons and the manifests have not changed since the upgrade that is being rolled back.
@@ -44,10 +44,8 @@ def changed_since_upgrade(facts: Facts, context: CheckContext) -> Iterator[Findi
     before, today = context.config_maps_before, facts.config_maps
     if before is None:
         return  # only `rollback` compares
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts):  # nodes-reachable reports the others
-            yield from _manual_edits(node.name, host, context.target)
+    for node, host in facts.control_plane_hosts.items():
+        yield from _manual_edits(node, host, context.target)
     if isinstance(today, Unknown) or isinstance(before, Unknown) or "kubeadm-config" not in before:
         unknown = next(
             (answer.reason for answer in (today, before) if isinstance(answer, Unknown)),

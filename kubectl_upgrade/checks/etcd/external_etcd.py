@@ -1,9 +1,8 @@
 """Checks of an etcd that kubeadm does not manage."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, merge_nodes
 from kubectl_upgrade.decisions.quorum import survives_one_stop
 from kubectl_upgrade.model.cluster.etcd import EtcdEndpoint, etcd_version
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -16,6 +15,7 @@ _OWN_BACKUP = "take a snapshot yourself before `apply`; a rollback then needs `-
 
 
 @Check(levels=(Level.WARN,), reads=("kubeadm_config",), on_nodes=("external_etcd", "images"))
+@merge_nodes
 def external_etcd_backup(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every control plane can take a snapshot of an external etcd.
 
@@ -24,27 +24,23 @@ def external_etcd_backup(facts: Facts, context: CheckContext) -> Iterator[Findin
     permission to take a snapshot. Without them the upgrade still works, but its backups contain only files and
     kubeadm's API objects.
     """
-    alike = defaultdict[tuple[str, str], list[str]](list)
     for name, host, endpoint in _endpoints(facts):
         if endpoint.authenticates:
             message = (
                 "the external etcd has authentication enabled: the backup has no snapshot unless the API server's user "
                 "has the root role, and no trial can run on a copy"
             )
-            alike[message, _OWN_BACKUP].append(name)
-        elif (
-            not endpoint.has_tools and host.images != NOT_ASKED
-        ):  # `apply` does not probe images; the step reports this
-            wanted = _images(facts, endpoint, (*context.intermediate_versions, context.target)[0])
+            yield Finding(Level.WARN, message, name, _OWN_BACKUP)
+        # `apply` does not probe images; the step reports this
+        elif not endpoint.has_tools and host.images != NOT_ASKED:
+            wanted = _images(facts, endpoint, context.versions[0])
             if not _can_pull_one(host.images, wanted):
                 message = (
                     f"the backup may have no snapshot of the external etcd: etcd {endpoint.version} is not installed, "
                     f"and no image of it was found ({', '.join(wanted)})"
                 )
                 fix = f"install etcd, etcdctl and etcdutl of that minor in /usr/local/bin, or {_OWN_BACKUP}"
-                alike[message, fix].append(name)
-    for (message, fix), names in alike.items():
-        yield finding_on(names, Level.WARN, message, fix)
+                yield Finding(Level.WARN, message, name, fix)
 
 
 def snapshot_images(facts: Facts, version: Version) -> tuple[str, ...]:
@@ -55,8 +51,8 @@ def snapshot_images(facts: Facts, version: Version) -> tuple[str, ...]:
 
 def _endpoints(facts: Facts) -> Iterator[tuple[str, HostFacts, EtcdEndpoint]]:
     """For each control plane, the first endpoint that reported its version. node-answers reports the others."""
-    for name, host in facts.hosts.items():
-        if isinstance(host, HostFacts) and not isinstance(host.external_etcd, Unknown):
+    for name, host in facts.known_hosts.items():
+        if not isinstance(host.external_etcd, Unknown):
             endpoint = next((member for member in host.external_etcd if etcd_version(member.version)), None)
             if endpoint:
                 yield name, host, endpoint
@@ -82,8 +78,8 @@ def etcd_services(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     nodes one at a time, and each node checks the quorum immediately before it reboots or installs updates. This check
     finds etcd clusters in which that quorum check can never pass.
     """
-    for name, host in facts.hosts.items():
-        if isinstance(host, Unknown) or isinstance(host.etcd_services, Unknown):
+    for name, host in facts.known_hosts.items():
+        if isinstance(host.etcd_services, Unknown):
             continue
         for service in host.etcd_services:
             member = f"the etcd member {service.peer_url}"

@@ -51,12 +51,10 @@ def etcd_healthy(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """
     if facts.kubeadm_config.etcd != "stacked":
         return  # external: node-answers checks it
-    hosts = {node.name: facts.hosts.get(node.name) for node in facts.control_planes}
+    members = len(facts.control_planes)
     # nodes-reachable and node-answers report members that did not answer
-    answers = {
-        name: host for name, host in hosts.items() if isinstance(host, HostFacts) and isinstance(host.etcd, Etcd)
-    }
-    problem = etcd_problem(answers, len(hosts), stopped=len(hosts) - len(answers)) if answers else None
+    answers = {name: host for name, host in facts.control_plane_hosts.items() if isinstance(host.etcd, Etcd)}
+    problem = etcd_problem(answers, members, stopped=members - len(answers)) if answers else None
     if problem:
         yield Finding(
             Level.BLOCKER,
@@ -76,12 +74,8 @@ def etcd_versions(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     version (https://etcd.io/docs/v3.6/upgrades/upgrade_3_6/). If etcd and the API server are both behind on the same
     nodes, an upgrade is incomplete and kubeadm upgrades the remaining nodes, so the finding is only informational.
     """
-    hosts = {node.name: facts.hosts.get(node.name) for node in facts.control_planes}
-    versions = {
-        name: host.etcd.version
-        for name, host in hosts.items()
-        if isinstance(host, HostFacts) and isinstance(host.etcd, Etcd)
-    }
+    hosts = facts.control_plane_hosts
+    versions = {name: host.etcd.version for name, host in hosts.items() if isinstance(host.etcd, Etcd)}
     if len(set(versions.values())) <= 1:
         return
     message = f"etcd members run different versions: {_listed(versions)}"
@@ -115,12 +109,11 @@ def _minor(version: str) -> int | None:
     )
 
 
-def _matches_apiserver_versions(hosts: Mapping[str, Maybe[HostFacts] | None], versions: dict[str, str]) -> bool:
+def _matches_apiserver_versions(hosts: Mapping[str, HostFacts], versions: dict[str, str]) -> bool:
     """Whether members differ only where their API servers differ too."""
     by_apiserver_version: dict[object, set[str]] = {}
     for name, version in versions.items():
-        host = hosts[name]
-        answer = host.apiserver if isinstance(host, HostFacts) else None
+        answer = hosts[name].apiserver
         by_apiserver_version.setdefault(answer.version if isinstance(answer, Apiserver) else None, set()).add(version)
     return None not in by_apiserver_version and all(len(in_use) == 1 for in_use in by_apiserver_version.values())
 
@@ -144,20 +137,18 @@ def etcd_quota(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     pod. Findings omit the size of the database, which changes constantly, so that two plans of the same cluster are
     identical.
     """
-    level_by_percent = {_STOP_AT: Level.BLOCKER, _WARN_AT: Level.WARN}
-    left = [node.name for node in facts.control_planes]
-    for percent, level in level_by_percent.items():
-        full = {name: quota for name in left if (quota := _quota_if_filled(facts.hosts.get(name), percent))}
-        left = [name for name in left if name not in full]
+    left = facts.control_plane_hosts
+    for percent, level in ((_STOP_AT, Level.BLOCKER), (_WARN_AT, Level.WARN)):
+        full = {name: quota for name, host in left.items() if (quota := _quota_if_filled(host.etcd, percent))}
+        left = {name: host for name, host in left.items() if name not in full}
         if full:
             quotas = sorted({f"{quota / _GIB:.3g} GiB" for quota in full.values()})
             message = f"the etcd database uses {percent} % or more of its quota of {' or '.join(quotas)}"
             yield Finding(level, f"{message} on {', '.join(full)}", fix=_FIX)
 
 
-def _quota_if_filled(host: object, percent: int) -> int:
+def _quota_if_filled(etcd: Maybe[Etcd], percent: int) -> int:
     """The member's quota if at least this percentage of it is used, otherwise 0."""
-    etcd = host.etcd if isinstance(host, HostFacts) else None
     if not isinstance(etcd, Etcd) or etcd.quota < 0:
         return 0
     quota = etcd.quota or _DEFAULT

@@ -186,8 +186,8 @@ def _manual_fix(config: KubeadmConfig, version: Version, rule: EtcdRule, minor: 
 def _external_versions(facts: Facts) -> dict[str, Version]:
     """By URL. node-answers reports endpoints without a version."""
     versions = {}
-    for host in facts.hosts.values():
-        if isinstance(host, Unknown) or isinstance(host.external_etcd, Unknown):
+    for host in facts.known_hosts.values():
+        if isinstance(host.external_etcd, Unknown):
             continue
         for endpoint in host.external_etcd:
             if version := etcd_version(endpoint.version):

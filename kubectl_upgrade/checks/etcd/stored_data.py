@@ -1,9 +1,8 @@
 """Checks that new API servers get the settings which they need to read the data in etcd."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, merge_nodes
 from kubectl_upgrade.checks.configuration.manifest_edits import manifest_edits
 from kubectl_upgrade.decisions.kept_settings import manifest_setting
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
@@ -30,6 +29,7 @@ _FIX = (
     only_upgrades=True,
     reconfigures=True,
 )
+@merge_nodes
 def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new API servers can read the data in etcd.
 
@@ -41,26 +41,23 @@ def stored_data_readable(facts: Facts, context: CheckContext) -> Iterator[Findin
     """
     if not context.restarts_control_planes:
         return
-    alike: dict[tuple[tuple[str, ...], bool], list[str]] = {}
-    for name, host in _control_planes(facts):
-        if flags := sorted(_only_in_manifest(facts.kubeadm_config, host)):
-            kept = all(manifest_setting(_SERVER, flag) in context.storage_settings.get(name, ()) for flag in flags)
-            alike.setdefault((tuple(flags), kept), []).append(name)
-    for (unset, kept), names in alike.items():
-        problem = f"kubeadm-config does not set {', '.join(unset)} to the value in kube-apiserver.yaml"
-        if kept:
+    for name, host in facts.control_plane_hosts.items():
+        flags = sorted(_only_in_manifest(facts.kubeadm_config, host))
+        if not flags:
+            continue
+        problem = f"kubeadm-config does not set {', '.join(flags)} to the value in kube-apiserver.yaml"
+        if all(manifest_setting(_SERVER, flag) in context.storage_settings.get(name, ()) for flag in flags):
             message = f"{problem}; the plan keeps it, but a control plane that joins later could not read etcd's data"
-            yield finding_on(names, Level.WARN, message, f"before you add a control plane, {_FIX}")
+            yield Finding(Level.WARN, message, name, f"before you add a control plane, {_FIX}")
         else:
             message = f"{problem}, so an API server that kubeadm configures could not read the data in etcd"
-            losses = tuple(f"{name}:{flag}" for name in names for flag in unset)
-            yield replace(finding_on(names, Level.BLOCKER, message, _FIX), losses=losses)
+            yield Finding(Level.BLOCKER, message, name, _FIX, losses=tuple(f"{name}:{flag}" for flag in flags))
 
 
 def storage_settings(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
     """Control plane → the manual edits that its API server needs to read etcd's data, if an upgrade keeps them all."""
     settings_by_node = {}
-    for name, host in _control_planes(facts):
+    for name, host in facts.control_plane_hosts.items():
         flags = _only_in_manifest(facts.kubeadm_config, host)
         edits = next(
             (manifest for manifest in manifest_edits(facts, host, target) if manifest.component == _SERVER), None
@@ -72,13 +69,6 @@ def storage_settings(facts: Facts, target: Version) -> dict[str, tuple[str, ...]
         if needed <= {edit.what for edit in edits.kept}:
             settings_by_node[name] = tuple(manifest_setting(_SERVER, what) for what in sorted(needed))
     return settings_by_node
-
-
-def _control_planes(facts: Facts) -> Iterator[tuple[str, HostFacts]]:
-    """Those that responded. nodes-reachable reports the others."""
-    for node in facts.control_planes:
-        if isinstance(host := facts.hosts.get(node.name), HostFacts):
-            yield node.name, host
 
 
 def _only_in_manifest(config: KubeadmConfig, host: HostFacts) -> set[str]:

@@ -24,7 +24,7 @@ class _Deadlock(NamedTuple):
     levels=(Level.BLOCKER, Level.WARN),
     reads=("nodes", "admission", "network", "kubeadm_config", "static_pods"),
     on_nodes=("endpoint",),
-    only_reboots=True,
+    only_if=("reboots",),
 )
 def webhooks_at_boot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """No required admission webhook has to admit the start of the network through which it is called.

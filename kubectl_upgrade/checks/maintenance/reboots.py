@@ -2,10 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from typing import NamedTuple
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, merge_nodes
 from kubectl_upgrade.checks.nodes.kubelets import next_setting
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
@@ -25,8 +24,9 @@ class _Problem(NamedTuple):
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("fail_swap_on", "nodes"),
     on_nodes=("host", "kubelet_config", "reboot"),
-    only_reboots=True,
+    only_if=("reboots",),
 )
+@merge_nodes
 def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node keeps its current configuration after a reboot.
 
@@ -37,17 +37,14 @@ def survives_reboot(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     The run would stop at the first such node, leaving it drained and down. A waiver covers only the mounts and the
     entries in /etc/hosts that the plan lists.
     """
-    alike = defaultdict[_Problem, list[str]](list)
     for node, host in answering_nodes(facts):
         if isinstance(host.reboot, Reboot):
-            for problem in _problems(node, host, host.reboot, facts, context):
-                alike[problem].append(node.name)
-    for (level, message, fix, loss), names in alike.items():
-        losses = tuple(f"{name}:{loss}" for name in names if loss and level is Level.BLOCKER)
-        yield replace(finding_on(names, level, message, fix), losses=losses)
+            for level, message, fix, loss in _problems(node, host, host.reboot, facts, context):
+                losses = (f"{node.name}:{loss}",) if loss and level is Level.BLOCKER else ()
+                yield Finding(level, message, node.name, fix, losses=losses)
 
 
-@Check(levels=(Level.WARN,), reads=("client_node", "nodes"), only_reboots=True)
+@Check(levels=(Level.WARN,), reads=("client_node", "nodes"), only_if=("reboots",))
 def client_survives_reboot(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """The plan does not reboot the machine on which you run it.
 
@@ -173,7 +170,7 @@ _REBOOTERS: Mapping[str, str] = {
 }
 
 
-@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "reboot"), only_reboots=True)
+@Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "reboot"), only_if=("reboots",))
 def other_rebooters(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """No other tool reboots nodes while the plan is rebooting them.
 

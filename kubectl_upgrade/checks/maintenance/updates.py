@@ -27,7 +27,7 @@ _PREPARE = (
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("nodes",),
     on_nodes=("host", "updates"),
-    only_updates=True,
+    only_if=("updates",),
     mandatory=True,
 )
 def os_updates(facts: Facts, context: CheckContext) -> Iterator[Finding]:

@@ -144,8 +144,8 @@ def cgroup_v1(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     rules = rules_for(context.target)
     if rules is None or rules.cgroup_v1 != "refused":
         return
-    for name, host in facts.hosts.items():
-        if isinstance(host, Unknown) or not isinstance(host.host, Host) or host.host.cgroup != "v1":
+    for name, host in facts.known_hosts.items():
+        if not isinstance(host.host, Host) or host.host.cgroup != "v1":
             continue
         setting = next_setting(host, context, "failCgroupV1", facts.fail_cgroup_v1)
         starts = setting.value == "false"

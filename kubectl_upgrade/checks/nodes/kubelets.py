@@ -4,7 +4,16 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, systems
+from kubectl_upgrade.checks.base import (
+    Check,
+    CheckContext,
+    Finding,
+    Level,
+    answering_nodes,
+    finding_on,
+    merge_nodes,
+    systems,
+)
 from kubectl_upgrade.decisions.capacity_drains import shrinking_in_reconfiguration, shrinking_in_upgrade
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.kubelet_config import (
@@ -41,6 +50,7 @@ def next_setting(
 @Check(
     levels=(Level.INFO,), reads=("nodes",), on_nodes=("host", "kubelet_config"), only_upgrades=True, reconfigures=True
 )
+@merge_nodes
 def kubelet_config_file(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """Every kubelet reads the configuration file that kubeadm writes.
 
@@ -48,13 +58,11 @@ def kubelet_config_file(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     then have no effect on that kubelet. An upgrade leaves the file unchanged, and the checks and the trial of the new
     kubelet use it instead of kubeadm's file.
     """
-    by_path = defaultdict[str, list[str]](list)
     for node, host in answering_nodes(facts):
-        if isinstance(host.kubelet_config, KubeletConfig) and not host.kubelet_config.from_kubeadm:
-            by_path[host.kubelet_config.path].append(node.name)
-    for path, names in by_path.items():
-        message = f"the kubelet reads {path} instead of kubeadm's {KUBEADM_CONFIG_FILE}; that file stays unchanged"
-        yield finding_on(names, Level.INFO, message)
+        config = host.kubelet_config
+        if isinstance(config, KubeletConfig) and not config.from_kubeadm:
+            message = f"the kubelet reads {config.path} instead of kubeadm's {KUBEADM_CONFIG_FILE}"
+            yield Finding(Level.INFO, f"{message}; that file stays unchanged", node.name)
 
 
 @Check(
@@ -123,6 +131,7 @@ def _unconverted(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     only_upgrades=True,
     reconfigures=True,
 )
+@merge_nodes
 def node_capacity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """A node is drained before its kubelet gets settings that may reduce its capacity for pods.
 
@@ -131,27 +140,24 @@ def node_capacity(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     eviction thresholds, a lower maxPods, or a different topology policy. A reconfiguration or a patch upgrade does not
     normally drain nodes, so this check explains why the plan does. With `--no-drain`, it blocks instead.
     """
-    alike = defaultdict[tuple[tuple[str, ...] | Unknown, bool], list[str]](list)
     for node, settings in shrinking_nodes(facts, context).items():
-        alike[settings, node in context.undrained].append(node)
-    for (settings, is_undrained), names in alike.items():
         why = (
             f"the kubelet's new settings are unknown and may not leave capacity for all pods: {settings.reason}"
             if isinstance(settings, Unknown)
             else f"a restarted kubelet fails pods that do not fit its new {', '.join(settings)}"
         )
-        if is_undrained:
+        if node in context.undrained:
             fix = "plan without --no-drain, or revert these settings in kubelet-config; waive this if all pods fit"
-            yield finding_on(names, Level.BLOCKER, f"--no-drain leaves the pods running, but {why}", fix)
+            yield Finding(Level.BLOCKER, f"--no-drain leaves the pods running, but {why}", node, fix)
         else:
-            yield finding_on(names, Level.INFO, f"drained before the kubelet restarts, because {why}")
+            yield Finding(Level.INFO, f"drained before the kubelet restarts, because {why}", node)
 
 
 def shrinking_nodes(facts: Facts, context: CheckContext) -> Mapping[str, Maybe[tuple[str, ...]]]:
     """The nodes that need a drain because of new kubelet settings."""
     if context.reconfigures:
         return shrinking_in_reconfiguration(facts)
-    versions = () if context.same_version else (*context.intermediate_versions, context.target)
+    versions = () if context.same_version else context.versions
     by_hop = (shrinking_in_upgrade(facts, to, context.undrained) for to in versions)
     return {node: settings for shrinking in by_hop for node, settings in shrinking.items()}
 
@@ -160,6 +166,7 @@ _LAST_ID = 2**32 - 1
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "system"), at_kubelet_start=True)
+@merge_nodes
 def subordinate_ids(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Each kubelet that the plan restarts accepts the subordinate user ID range of its node.
 
@@ -169,17 +176,14 @@ def subordinate_ids(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     rules = rules_for(context.target)
     if rules is None or rules.last_id is None or context.target < rules.last_id.since:
         return
-    alike = defaultdict[tuple[int, int], list[str]](list)
     for node, _host, system in systems(facts):
         if context.same_version and node.kubelet < rules.last_id.since:
             continue
         if system.subordinate_ids and sum(system.subordinate_ids) > _LAST_ID:
-            alike[system.subordinate_ids].append(node.name)
-    for (first, count), names in alike.items():
-        yield finding_on(
-            names,
-            Level.BLOCKER,
-            f"/etc/subuid assigns the kubelet {count} IDs starting at {first}, which includes the reserved ID "
-            f"{_LAST_ID}, so kubelet {context.target} would not start",
-            f"set `kubelet:{first}:{count - 65536}` in /etc/subuid and /etc/subgid on the node; {rules.last_id.source}",
-        )
+            first, count = system.subordinate_ids
+            message = (
+                f"/etc/subuid assigns the kubelet {count} IDs starting at {first}, which includes the reserved ID "
+                f"{_LAST_ID}, so kubelet {context.target} would not start"
+            )
+            fix = f"set `kubelet:{first}:{count - 65536}` in /etc/subuid and /etc/subgid on the node"
+            yield Finding(Level.BLOCKER, message, node.name, f"{fix}; {rules.last_id.source}")

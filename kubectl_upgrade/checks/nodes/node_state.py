@@ -174,9 +174,7 @@ def windows_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     current = facts.kubeadm_config.kubernetes_version
     yield from _left_behind([node for node in facts.nodes if node.windows], current, context.target)
     schedulable = [node.name for node in facts.nodes if node.windows and not (node.cordoned or node.taints)]
-    short_timeout = [
-        version for version in (*context.intermediate_versions, context.target) if version.minor < _LONGER_TIMEOUT_SINCE
-    ]
+    short_timeout = [version for version in context.versions if version.minor < _LONGER_TIMEOUT_SINCE]
     if (
         schedulable
         and short_timeout

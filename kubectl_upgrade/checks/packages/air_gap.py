@@ -22,8 +22,7 @@ _PINS_SINCE = {6: 25, 7: 10}
     reads=("downloads", "kubeadm_config", "nodes"),
     partly_mandatory=True,
     all_nodes=True,
-    only_planning=True,
-    only_uploads=True,
+    only_if=("planning", "uploads"),
 )
 def downloads_directory(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The downloads directory has the images of every node, and every node that needs them can receive them.
@@ -64,7 +63,7 @@ def _excluded_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _missing_images(facts: Facts, context: CheckContext, index: DownloadIndex) -> Iterator[Finding]:
-    versions, config = (*context.intermediate_versions, context.target), facts.kubeadm_config
+    versions, config = context.versions, facts.kubeadm_config
     images = {
         image for version in versions for image in needed_images(config, version, index.image_tags.get(str(version)))
     }
@@ -88,7 +87,7 @@ def _ignores_pins(runtime: str) -> bool:
     levels=(Level.BLOCKER, Level.WARN),
     reads=("downloads", "kubeadm_config", "kubelet_values", "nodes", "pod_images"),
     on_nodes=("host", "kubelet_config"),
-    only_uploads=True,
+    only_if=("uploads",),
 )
 def images_without_registry(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Pods can start again without a registry.

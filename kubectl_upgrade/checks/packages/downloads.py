@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, merge_nodes
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.download_index import IN_AN_AIR_GAP
@@ -32,6 +32,7 @@ _SILENT_FIX = f"{_UNKNOWN_FIX}; {IN_AN_AIR_GAP}"
     reads=("add_ons", "kubeadm_config", "nodes"),
     on_nodes=("host", "packages", "offers"),
 )
+@merge_nodes
 def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Every node's repository has the packages of the target version, signed by a key that the node trusts.
 
@@ -42,7 +43,6 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """
     if rules_for(context.target) is None and context.target.line != facts.kubeadm_config.kubernetes_version.line:
         return  # known-minor reports that the tool does not know this minor
-    nodes_by_problem = defaultdict[tuple[Level, str, str], list[str]](list)
     for node, host in answering_nodes(facts):
         # `apply` does not read this fact, because it downloads the packages before it changes anything
         if context.same_version or host.offers == NOT_ASKED or node.name in context.left_out:
@@ -50,13 +50,10 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if not isinstance(host.packages, Packages) or host.packages.family not in FAMILIES or host.packages.trouble:
             continue  # os-supported reports it
         # workers skip most intermediate versions, so only the target is checked for them
-        intermediate = context.intermediate_versions if node.control_plane else ()
-        for version in (*intermediate, context.target):
+        for version in context.versions if node.control_plane else (context.target,):
             if not _installed(host.packages, version):
-                for problem in _problems(host.offers, version, host.packages.family):
-                    nodes_by_problem[problem].append(node.name)
-    for (level, message, fix), names in nodes_by_problem.items():
-        yield finding_on(names, level, message, fix)
+                for level, message, fix in _problems(host.offers, version, host.packages.family):
+                    yield Finding(level, message, node.name, fix)
     if not context.same_version and not context.rollback:
         yield from _later_patches(facts, context)
 
@@ -66,7 +63,7 @@ def _later_patches(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     offers = {node.name: host.offers for node, host in answering_nodes(facts) if isinstance(host.offers, Offers)}
     if not offers or any(node.name not in offers for node in facts.control_planes):
         return
-    for version in (*context.intermediate_versions, context.target):
+    for version in context.versions:
         if version <= facts.kubeadm_config.kubernetes_version:
             continue  # the plan completes an earlier upgrade
         # workers skip most intermediate versions
@@ -182,8 +179,7 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     # `apply` does not read this fact, because it pulls the images before it changes anything
     asked = [(node.name, host.images) for node, host in answering_nodes(facts) if host.images != NOT_ASKED]
     alike = defaultdict[tuple[ImageState, tuple[str, ...], str], list[str]](list)
-    versions = (*context.intermediate_versions, context.target)
-    wanted = [image for version in versions for image in needed_images(facts.kubeadm_config, version)]
+    wanted = [image for version in context.versions for image in needed_images(facts.kubeadm_config, version)]
     for name, images in asked:
         for (state, why), names in _lacking(images, wanted).items():
             alike[state, tuple(names), why].append(name)
@@ -194,7 +190,7 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         yield finding_on(names, level, f"{message} {some_of(lacking, _IMAGES_NAMED)}: {why}", f"{fix}; {_LIST_FIX}")
     if not asked:
         return
-    for version in versions:
+    for version in context.versions:
         unknown = unknown_images(facts.kubeadm_config, version)
         if unknown:
             message = (

@@ -5,7 +5,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on, systems
+from kubectl_upgrade.checks.base import (
+    Check,
+    CheckContext,
+    Finding,
+    Level,
+    answering_nodes,
+    finding_on,
+    merge_nodes,
+    systems,
+)
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts
 from kubectl_upgrade.model.host.containerd import containerd_version
@@ -18,19 +27,17 @@ from kubectl_upgrade.text.formatting import some_of
 
 
 @Check(levels=(Level.BLOCKER,), reads=("nodes",), on_nodes=("host", "packages", "system"), mandatory=True)
+@merge_nodes
 def os_supported(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     """On every node, Kubernetes is installed from packages or as plain binaries that a plan can replace.
 
     Without this check, a node with an unsupported distribution would only be noticed when it is about to be upgraded.
     The control planes have been upgraded by then, and the node's kubelet can only be replaced manually.
     """
-    alike = defaultdict[tuple[str, str], list[str]](list)
     for node, host in answering_nodes(facts):
-        problem = _problem(host)
-        if problem:
-            alike[problem].append(node.name)
-    for (message, fix), names in alike.items():
-        yield finding_on(names, Level.BLOCKER, message, fix)
+        if problem := _problem(host):
+            message, fix = problem
+            yield Finding(Level.BLOCKER, message, node.name, fix)
 
 
 def _problem(host: HostFacts) -> tuple[str, str] | None:
@@ -194,21 +201,21 @@ def package_holds(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         )
 
 
+@merge_nodes
 def _outdated_pins(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    alike = defaultdict[tuple[str, str], list[str]](list)
     for node, host in answering_nodes(facts):
         if not isinstance(host.packages, Packages):
             continue
         for file, pattern in host.packages.pins:
             if not fnmatchcase(context.target.bare, pattern.partition("-")[0]):
-                alike[file, pattern].append(node.name)
-    for (file, pattern), names in alike.items():
-        message = (
-            f"{file} pins the Kubernetes packages to {pattern}; the plan installs {context.target} and leaves the pin "
-            "unchanged, so a later `apt upgrade` may replace that version, even with an older one"
-        )
-        fix = f"afterwards, change the pin to {context.target.bare}-*, also in the playbook that writes this file"
-        yield finding_on(names, Level.WARN, message, fix)
+                message = (
+                    f"{file} pins the Kubernetes packages to {pattern}; the plan installs {context.target} and leaves "
+                    "the pin unchanged, so a later `apt upgrade` may replace that version, even with an older one"
+                )
+                fix = (
+                    f"afterwards, change the pin to {context.target.bare}-*, also in the playbook that writes this file"
+                )
+                yield Finding(Level.WARN, message, node.name, fix)
 
 
 def _on_which_nodes(names: list[str], asked: int) -> str:

@@ -1,9 +1,8 @@
 """The check of the key that signs a node's Kubernetes repository."""
 
-from collections import defaultdict
 from collections.abc import Iterator
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, systems
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, merge_nodes, systems
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import Offers
 from kubectl_upgrade.model.host.repository_key import RepositoryKey
@@ -12,6 +11,7 @@ _STEP = "the step refresh-repository-key"
 
 
 @Check(levels=(Level.BLOCKER, Level.WARN, Level.INFO), reads=("nodes",), on_nodes=("host", "system", "offers"))
+@merge_nodes
 def repository_key(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The key with which apt verifies the Kubernetes repository is valid, or can be refreshed.
 
@@ -22,14 +22,11 @@ def repository_key(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     is unchanged. It never installs a different key, because only you can verify one.
     """
     installs = not context.same_version or bool(context.updates)
-    alike = defaultdict[tuple[Level, str, str], list[str]](list)
     for node, host, system in systems(facts):
         if isinstance(host.offers, Offers) and (key := host.offers.key):
             refused = key.line in host.offers.refused
-            for problem in _problems(key, system.clock, refused=refused, installs=installs):
-                alike[problem].append(node.name)
-    for (level, message, fix), names in alike.items():
-        yield finding_on(names, level, message, fix)
+            for level, message, fix in _problems(key, system.clock, refused=refused, installs=installs):
+                yield Finding(level, message, node.name, fix)
 
 
 def _problems(key: RepositoryKey, now: float, *, refused: bool, installs: bool) -> Iterator[tuple[Level, str, str]]:

@@ -1,10 +1,9 @@
 """Checks for a move to another version of containerd."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, answering_nodes, merge_nodes
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.containerd import Containerd, containerd_version, is_exact
@@ -25,21 +24,11 @@ def containerd_nodes(facts: Facts) -> Iterator[tuple[NodeObject, Containerd]]:
             yield node, host.containerd
 
 
-def _grouped(findings: Iterable[tuple[NodeObject, Iterable[Finding]]]) -> Iterator[Finding]:
-    alike = defaultdict[Finding, list[str]](list)
-    for node, node_findings in findings:
-        for finding in node_findings:
-            alike[finding].append(node.name)
-    for shared, names in alike.items():
-        yield replace(finding_on(names, shared.level, shared.message, shared.fix), waivable=shared.waivable)
-
-
 @Check(
     levels=(Level.BLOCKER, Level.WARN),
     reads=("nodes",),
     on_nodes=("host", "containerd"),
-    only_planning=True,
-    only_containerd=True,
+    only_if=("planning", "containerd"),
     partly_mandatory=True,
 )
 def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
@@ -50,9 +39,7 @@ def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]
     queries the repositories before anything changes.
     """
     wanted, nodes = context.containerd, list(containerd_nodes(facts))
-    findings = list(
-        _grouped((node, _unavailable(containerd, wanted)) for node, containerd in nodes if not containerd.is_at(wanted))
-    )
+    findings = list(_unavailable_on(nodes, wanted))
     yield from findings
     checksums = {containerd.checksum for _, containerd in nodes} - {""}
     if len(checksums) > len({node.labels.get("kubernetes.io/arch") for node in facts.nodes}):
@@ -64,6 +51,13 @@ def containerd_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]
         message = f"the nodes have no patch version of containerd {wanted} in common: {some_of(offers) or 'none found'}"
         fix = "refresh their package lists, or plan for some workers at a time with --select"
         yield Finding(Level.BLOCKER, message, fix=fix, waivable=False)
+
+
+@merge_nodes
+def _unavailable_on(nodes: Iterable[tuple[NodeObject, Containerd]], wanted: str) -> Iterator[Finding]:
+    for node, containerd in nodes:
+        if not containerd.is_at(wanted):
+            yield from (replace(finding, node=node.name) for finding in _unavailable(containerd, wanted))
 
 
 def _unavailable(containerd: Containerd, wanted: str) -> Iterator[Finding]:
@@ -100,9 +94,10 @@ def _unavailable(containerd: Containerd, wanted: str) -> Iterator[Finding]:
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("nodes",),
     on_nodes=("host", "containerd"),
-    only_planning=True,
+    only_if=("planning",),
     partly_mandatory=True,
 )
+@merge_nodes
 def containerd_removals(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """Nodes with containerd 1.x use nothing that containerd 2 has removed.
 
@@ -112,7 +107,8 @@ def containerd_removals(facts: Facts, context: CheckContext) -> Iterator[Finding
     installs containerd 2.
     """
     moves = context.containerd.startswith("2.")
-    yield from _grouped((node, _removals(containerd, moves=moves)) for node, containerd in containerd_nodes(facts))
+    for node, containerd in containerd_nodes(facts):
+        yield from (replace(finding, node=node.name) for finding in _removals(containerd, moves=moves))
 
 
 def _removals(containerd: Containerd, *, moves: bool) -> Iterator[Finding]:
@@ -134,10 +130,10 @@ def _removals(containerd: Containerd, *, moves: bool) -> Iterator[Finding]:
     levels=(Level.BLOCKER, Level.WARN, Level.INFO),
     reads=("nodes", "machines"),
     on_nodes=("host", "containerd"),
-    only_planning=True,
-    only_containerd=True,
+    only_if=("planning", "containerd"),
     all_nodes=True,
 )
+@merge_nodes
 def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """The new containerd works with the other software on each node.
 
@@ -170,7 +166,7 @@ def containerd_change(facts: Facts, context: CheckContext) -> Iterator[Finding]:
                 fix = f"make sure that your version of Docker supports containerd {wanted.bare}"
                 yield Finding(Level.WARN, "Docker is running, and usually shares this containerd", fix=fix)
 
-    yield from _grouped((node, findings(node)) for node in facts.linux)
+    yield from (replace(finding, node=node.name) for node in facts.linux for finding in findings(node))
 
 
 def _effects(node: NodeObject, running: Version, wanted: Version) -> Iterator[Finding]:

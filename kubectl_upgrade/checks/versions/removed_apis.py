@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
 from kubectl_upgrade.model.cluster.apiserver import Apiserver, ApiUse
 from kubectl_upgrade.model.cluster.workloads import ApiWriter
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.rules import rules_between
 from kubectl_upgrade.rules.rule_types import Rules
@@ -58,10 +58,9 @@ def removed_apis(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 def _api_use(facts: Facts) -> Iterator[tuple[str, Maybe[ApiUse]]]:
     """What each running API server has counted. nodes-reachable and node-answers report the others."""
-    for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and isinstance(host.apiserver, Apiserver) and host.apiserver.ready:
-            yield node.name, host.deprecated_apis
+    for node, host in facts.control_plane_hosts.items():
+        if isinstance(host.apiserver, Apiserver) and host.apiserver.ready:
+            yield node, host.deprecated_apis
 
 
 def _uses(nodes: Sequence[str], writers: Maybe[tuple[ApiWriter, ...]]) -> tuple[str, str]:

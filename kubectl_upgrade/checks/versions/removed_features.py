@@ -101,7 +101,7 @@ def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
     if note.setting:
         return _has_setting(note, facts, context)
     if note.systems:
-        hosts = (answer.host for answer in facts.hosts.values() if isinstance(answer, HostFacts))
+        hosts = (answer.host for answer in facts.known_hosts.values())
         return any(isinstance(host, Host) and host.os_id in note.systems for host in hosts)
     places = [place for place in places_of(facts, context) if place.given.component == note.component]
     # a flag that names a directory has no effect while that directory is empty on every node

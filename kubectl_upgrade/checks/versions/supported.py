@@ -67,7 +67,7 @@ def known_bad_patch(_: Facts, context: CheckContext) -> Iterator[Finding]:
     leaves the file in that state, so an interrupted upgrade can never be completed
     (https://github.com/kubernetes/kubeadm/issues/3279).
     """
-    for version in (*context.intermediate_versions, context.target):
+    for version in context.versions:
         rules = rules_for(version)
         if not rules:
             continue

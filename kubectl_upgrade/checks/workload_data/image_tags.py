@@ -14,7 +14,7 @@ from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 _FIXED_TAG = re.compile(r":[^/:]*(\d+\.\d+\.\d+|[0-9a-f]{7}|\d{4}-\d\d-\d\d)[^/:]*$")
 
 
-@Check(levels=(Level.WARN,), reads=("nodes", "pods", "volumes", "tag_digests"), all_nodes=True, only_planning=True)
+@Check(levels=(Level.WARN,), reads=("nodes", "pods", "volumes", "tag_digests"), all_nodes=True, only_if=("planning",))
 def image_tags(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """A pod with a persistent volume comes back from its eviction with the image that it runs now.
 
