@@ -253,6 +253,11 @@ def systems(facts: Facts) -> Iterator[tuple[NodeObject, HostFacts, System]]:
             yield node, host, host.system
 
 
+def first_kubeadm_minor(facts: Facts, context: CheckContext) -> int:
+    """The minor version of the first kubeadm that the plan runs. In a patch upgrade, that is the current one."""
+    return min(context.target.minor, facts.kubeadm_config.kubernetes_version.minor + 1)
+
+
 def finding_on(names: Sequence[str], level: Level, message: str, fix: str = "", diff: tuple[str, ...] = ()) -> Finding:
     """One finding for all nodes that have the same problem. Without names, the finding concerns the cluster."""
     if len(names) == 1:

@@ -4,11 +4,12 @@ import asyncio
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
 from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document, only_document
 from kubectl_upgrade.facts.forbidden import if_there
 from kubectl_upgrade.facts.nodes import read_nodes
+from kubectl_upgrade.facts.raw_objects import annotations_of, labels_of, namespaced_name
 from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, CorefilePlugin
 from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
@@ -94,8 +95,7 @@ def _image(deployment: Json) -> str:
 
 
 def _creator(deployment: Json) -> str:
-    metadata = deployment["spec"]["template"].get("metadata") or {}
-    return str((metadata.get("annotations") or {}).get("createdby", ""))
+    return annotations_of(deployment["spec"]["template"]).get("createdby", "")
 
 
 async def read_kube_proxy(cluster: Cluster) -> Maybe[Version]:
@@ -218,14 +218,7 @@ class UnmanagedAddOns:
 
     def as_event(self) -> journal_event.Neighbours:
         """The event that records them in the journal."""
-        return journal_event.Neighbours(
-            network=self.network,
-            storage=self.storage,
-            cloud=self.cloud,
-            runtimes=self.runtimes,
-            serving_certificates=self.serving_certificates,
-            kubeone=self.kubeone,
-        )
+        return journal_event.Neighbours(**asdict(self))
 
     @classmethod
     def of(cls, event: journal_event.Neighbours) -> UnmanagedAddOns:
@@ -272,10 +265,9 @@ class _Workload:
 
     @classmethod
     def of(cls, kind: str, obj: Json) -> _Workload:
-        about, pod = obj["metadata"], obj["spec"]["template"]["spec"]
+        pod = obj["spec"]["template"]["spec"]
         images = tuple(str(container.get("image", "")) for container in pod.get("containers") or ())
-        name = f"{about['namespace']}/{about['name']}"
-        return cls(kind, name, images, _KUBEONE in (about.get("labels") or {}))
+        return cls(kind, namespaced_name(obj), images, _KUBEONE in labels_of(obj))
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"

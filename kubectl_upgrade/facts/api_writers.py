@@ -46,7 +46,7 @@ async def _writers(
         metadata = obj["metadata"]
         name = "/".join(filter(None, (metadata.get("namespace"), metadata["name"])))
         return [
-            ApiWriter(group_version=wanted, resource=resource, manager=manager, date=date, name=name)
+            ApiWriter(manager=manager, date=date, name=name)
             for entry in metadata.get("managedFields") or ()
             for manager, date in [(entry.get("manager") or "unknown", (entry.get("time") or "").partition("T")[0])]
             if entry.get("apiVersion") == wanted and not _BUILT_IN.fullmatch(manager)

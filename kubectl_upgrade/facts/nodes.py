@@ -3,19 +3,19 @@
 import re
 from collections.abc import Sequence
 
-from kubectl_upgrade.facts.raw_objects import is_ready
+from kubectl_upgrade.facts.raw_objects import annotations_of, condition_of, is_ready, labels_of
 from kubectl_upgrade.facts.shapes import NodeHealthShape, NodeShape
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.cluster.placement import Taint
 from kubectl_upgrade.model.errors import NotFoundError, PreflightError
-from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.versions import Version, parse_version
 from kubectl_upgrade.text.parse_errors import parse_failure
 from kubectl_upgrade.world import Cluster, Json, KnownNodes, Machine
 
 # kubeadm's constants.LabelNodeRoleControlPlane
 CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane"
 _PATH = "/api/v1/nodes"
-_PRESSURES = frozenset({"DiskPressure", "MemoryPressure", "PIDPressure"})
+_PRESSURES = ("DiskPressure", "MemoryPressure", "PIDPressure")
 _KEEP_AWAY = frozenset({"NoSchedule", "NoExecute"})
 # labels, taints and annotations with which virtual-kubelet, Liqo and KWOK mark their virtual Nodes
 _VIRTUAL = re.compile(r"virtual-kubelet\.io/.*|liqo\.io/type|kwok\.x-k8s\.io/node")
@@ -62,8 +62,7 @@ async def read_disk_pressure(cluster: Cluster) -> dict[str, bool]:
 
 
 def _disk_pressure(raw: Json) -> tuple[str, bool]:
-    states = {condition["type"]: condition["status"] for condition in raw.get("status", {}).get("conditions") or ()}
-    return raw["metadata"]["name"], states.get("DiskPressure") == "True"
+    return raw["metadata"]["name"], condition_of(raw, "DiskPressure").get("status") == "True"
 
 
 def _real_or_name(raw: Json) -> NodeObject | str:
@@ -71,20 +70,15 @@ def _real_or_name(raw: Json) -> NodeObject | str:
 
 
 def _is_virtual(raw: Json) -> bool:
-    metadata = raw["metadata"]
-    labels = metadata.get("labels") or {}
+    labels = labels_of(raw)
     if CONTROL_PLANE_LABEL in labels:
         return False
     taints = (taint.get("key", "") for taint in raw.get("spec", {}).get("taints") or [])
     if labels.get("type") == "virtual-kubelet" or any(
-        map(_VIRTUAL.fullmatch, (*labels, *(metadata.get("annotations") or {}), *taints))
+        map(_VIRTUAL.fullmatch, (*labels, *annotations_of(raw), *taints))
     ):
         return True
-    try:
-        Version.parse(raw.get("status", {}).get("nodeInfo", {}).get("kubeletVersion", ""))
-    except ValueError:
-        return True
-    return False
+    return parse_version(raw.get("status", {}).get("nodeInfo", {}).get("kubeletVersion", "")) is None
 
 
 def _reported(raw: Json) -> NodeObject:
@@ -116,11 +110,7 @@ def node_object(raw: Json) -> NodeObject:
         runtime=info.get("containerRuntimeVersion", ""),
         kernel=info.get("kernelVersion", ""),
         architecture=info.get("architecture", ""),
-        pressures=tuple(
-            sorted(
-                c["type"] for c in status.get("conditions") or [] if c["type"] in _PRESSURES and c["status"] == "True"
-            )
-        ),
+        pressures=tuple(kind for kind in _PRESSURES if condition_of(raw, kind).get("status") == "True"),
         provider_id=raw.get("spec", {}).get("providerID", ""),
         taints=tuple(
             Taint(taint["key"], taint["effect"], taint.get("value", ""))

@@ -102,24 +102,36 @@ class _Mount(TypedDict, total=False):
     readOnly: bool
 
 
-class _MovingContainer(_Probes, total=False):
-    name: str
+class _Image(TypedDict, total=False):
     image: str
+
+
+class _PulledContainer(_Image, total=False):
     imagePullPolicy: str
+
+
+class _MovingContainer(_Probes, _PulledContainer, total=False):
+    name: str
     volumeMounts: list[_Mount] | None
 
 
-class _PodSpec(TypedDict, total=False):
-    priorityClassName: str
-    containers: list[_MovingContainer] | None
-    initContainers: list[_Probes] | None
-    terminationGracePeriodSeconds: int
+class _ReplicaSpec(TypedDict, total=False):
     nodeName: str
     restartPolicy: str
+
+
+class _ScheduledSpec(_ReplicaSpec, total=False):
+    priorityClassName: str
     nodeSelector: dict[str, str] | None
     affinity: _Affinity | None
     tolerations: list[_Toleration] | None
     volumes: list[_Volume] | None
+
+
+class _PodSpec(_ScheduledSpec, total=False):
+    containers: list[_MovingContainer] | None
+    initContainers: list[_Probes] | None
+    terminationGracePeriodSeconds: int
 
 
 class _PodCondition(_Condition, total=False):
@@ -177,12 +189,9 @@ class VolumeShape(TypedDict, total=False):
     status: _PodStatus
 
 
-class _Cause(TypedDict, total=False):
-    type: str
-    status: str
+class _Cause(_PodCondition, total=False):
     reason: str
     message: str
-    lastTransitionTime: str | None
 
 
 class _NodeHealth(TypedDict, total=False):
@@ -215,11 +224,6 @@ class _Container(TypedDict, total=False):
     restartCount: int
     state: _State
     lastState: _State
-
-
-class _ReplicaSpec(TypedDict, total=False):
-    nodeName: str
-    restartPolicy: str
 
 
 class _ReplicaStatus(TypedDict, total=False):
@@ -259,19 +263,12 @@ class _KeptContainer(_MovingContainer, total=False):
     securityContext: dict[str, Any] | None
 
 
-class _KeptPodSpec(TypedDict, total=False):
-    nodeName: str
-    restartPolicy: str
-    priorityClassName: str
-    nodeSelector: dict[str, str] | None
-    affinity: _Affinity | None
-    tolerations: list[_Toleration] | None
+class _KeptPodSpec(_ScheduledSpec, total=False):
     hostUsers: bool | None
     runtimeClassName: str | None
     securityContext: dict[str, Any] | None
     containers: list[_KeptContainer]
     initContainers: list[_KeptContainer] | None
-    volumes: list[_Volume] | None
 
 
 class _NamedStatus(TypedDict, total=False):
@@ -390,10 +387,6 @@ class StatefulSetShape(TypedDict, total=False):
     status: _StatefulSetStatus
 
 
-class _Image(TypedDict, total=False):
-    image: str
-
-
 class _Containers(TypedDict, total=False):
     containers: list[_Image] | None
 
@@ -430,11 +423,6 @@ class ManagedShape(TypedDict, total=False):
     """Who wrote an object, when, and through which API version."""
 
     metadata: _ManagedMetadata
-
-
-class _PulledContainer(TypedDict, total=False):
-    image: str
-    imagePullPolicy: str
 
 
 class _PulledContainers(TypedDict, total=False):

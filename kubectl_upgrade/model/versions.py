@@ -32,9 +32,9 @@ class Version:
         return cls(int(major), int(minor), int(patch), pre or "")
 
     @classmethod
-    def of_tag(cls, tag: str) -> Version:
-        """Read an image tag, which has `_` instead of `+`: `v1.35.4_vendor.1`. ValueError for anything else."""
-        return cls.parse(tag.replace("_", "+", 1))
+    def of_tag(cls, tag: str) -> Version | None:
+        """Read an image tag, which has `_` instead of `+`: `v1.35.4_vendor.1`. None for anything else."""
+        return parse_version(tag.replace("_", "+", 1))
 
     def __str__(self) -> str:
         return f"v{self.bare}"
@@ -57,27 +57,34 @@ class Version:
         """The minor, as pkgs.k8s.io writes it: `v1.35`."""
         return f"v{self.major}.{self.minor}"
 
+    @property
+    def next_minor(self) -> Version:
+        """The first release of the following minor."""
+        return Version(self.major, self.minor + 1, 0)
+
     def minors_above(self, other: Version) -> int:
         """How many minors this version is above the other; negative when below."""
         return (self.major - other.major) * 1000 + self.minor - other.minor
 
 
+def parse_version(text: str) -> Version | None:
+    """None if the text is not a version."""
+    try:
+        return Version.parse(text)
+    except ValueError:
+        return None
+
+
 def image_version(image: str) -> Version | None:
     """The tag of `registry:5000/kube-apiserver:v1.35.4@sha256:…` as a version; None if it is not one."""
     name = image.partition("@")[0].rpartition("/")[2]
-    try:
-        return Version.of_tag(name.partition(":")[2])
-    except ValueError:
-        return None
+    return Version.of_tag(name.partition(":")[2])
 
 
 def package_version(revision: str) -> Version | None:
     """Parse a package version such as `1.35.4-1.1` or `1.36.0~rc.1-1.1`. None for other formats."""
-    try:
-        # a plain file has no revision
-        return Version.parse((revision.rpartition("-")[0] or revision).replace("~", "-", 1))
-    except ValueError:
-        return None
+    # a plain file has no revision
+    return parse_version((revision.rpartition("-")[0] or revision).replace("~", "-", 1))
 
 
 # minors that a component may lag behind the API server; none may be ahead of it
@@ -90,9 +97,7 @@ APISERVERS_MAY_DIFFER = 1
 
 def next_stop(oldest: Version, target: Version) -> Version:
     """The next version of the API servers in an upgrade to the target. kubeadm cannot skip a minor version."""
-    if target.minors_above(oldest) > 1:
-        return Version(oldest.major, oldest.minor + 1, 0)
-    return target
+    return oldest.next_minor if target.minors_above(oldest) > 1 else target
 
 
 def lag_problem(component: str, version: Version, apiserver: Version, may_lag: int) -> str | None:
@@ -138,5 +143,4 @@ class RequestedVersion:
 
     def minor_after(self, current: Version) -> Version:
         """The requested minor for a cluster at `current`. The patch of the result means nothing."""
-        following = Version(current.major, current.minor + 1, 0)
-        return self.version or self.minor or (current if self.latest_patch else following)
+        return self.version or self.minor or (current if self.latest_patch else current.next_minor)

@@ -5,15 +5,13 @@ from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import NamedTuple
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, first_kubeadm_minor
 from kubectl_upgrade.checks.configuration.config_maps import how_to_disable
 from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, Corefile, KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import images_with, rules_for
-
-type Release = tuple[int, int, int]
 
 _TAG = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 _EDIT = "kubectl -n kube-system edit cm coredns"
@@ -26,7 +24,7 @@ class _Migration(NamedTuple):
     """The CoreDNS to which the kubeadm of one hop migrates the Corefile."""
 
     minor: int
-    release: Release | None
+    release: Version | None
     sure: bool
     """False if that kubeadm is not in the rules, so that `release` and the lists in this module are only a guess"""
 
@@ -93,9 +91,7 @@ def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Cor
             waivable=facts.kubeadm_config.dns_disabled,
         )
         return
-    # a patch upgrade uses a kubeadm of the current minor version
-    current = facts.kubeadm_config.kubernetes_version.minor
-    lines = range(min(context.target.minor, current + 1), context.target.minor + 1)
+    lines = range(first_kubeadm_minor(facts, context), context.target.minor + 1)
     chosen = {version.minor: version for version in context.versions}
     hops = [_migration(facts.kubeadm_config, line, chosen.get(line)) for line in lines]
     problems = list(_migration_problems(facts, images[0], corefile, hops[0]))
@@ -140,17 +136,17 @@ def _migration_problems(facts: Facts, image: str, corefile: Corefile, hop: _Migr
         yield from _plugins(corefile, hop)
 
 
-def _release(image: str) -> Release | None:
+def _release(image: str) -> Version | None:
     """Parse the release from the image's tag, which may be followed by a digest."""
     match = _TAG.fullmatch(image.partition("@")[0].rpartition("/")[2].partition(":")[2])
-    return (int(match[1]), int(match[2]), int(match[3])) if match else None
+    return Version(int(match[1]), int(match[2]), int(match[3])) if match else None
 
 
-def _why_unsupported(release: Release | None, shipped: Release | None) -> str:
+def _why_unsupported(release: Version | None, shipped: Version | None) -> str:
     if release is None or release == shipped:
         return ""
     if shipped is not None and release > shipped:
-        return f"it installs {_tag(shipped)}, and cannot migrate a Corefile to an older release"
+        return f"it installs {shipped}, and cannot migrate a Corefile to an older release"
     return "it does not know that release" if release <= _NEWEST_KNOWN and release not in _KNOWN else ""
 
 
@@ -175,24 +171,18 @@ def _plugins(corefile: Corefile, hop: _Migration) -> Iterator[Finding]:
         )
 
 
-def shipped_with(minor: int) -> Release | None:
+def shipped_with(minor: int) -> Version | None:
     """The CoreDNS that this minor's newest known kubeadm installs; None if it is unknown, or newer than this list."""
     rules = rules_for(Version(1, minor, 0))
     if rules is None or not rules.images:
         return None
     release = Version.parse(rules.images[-1].coredns)
-    numbers = (release.major, release.minor, release.patch)
-    return numbers if numbers <= _NEWEST_KNOWN else None
-
-
-def _tag(release: Release) -> str:
-    """Such as v1.13.1."""
-    return f"v{'.'.join(map(str, release))}"
+    return release if release <= _NEWEST_KNOWN else None
 
 
 # The CoreDNS releases and plugins that kubeadm's migration library knows, up to CoreDNS 1.15.0
 # (https://github.com/coredns/corefile-migration v1.0.36, in kubeadm 1.38).
-_NEWEST_KNOWN = (1, 15, 0)
+_NEWEST_KNOWN = Version(1, 15, 0)
 # minor of CoreDNS 1 → its known patches
 _PATCHES = {
     1: (3, 4),
@@ -211,7 +201,7 @@ _PATCHES = {
     14: (0, 1, 2, 3, 4, 6, 7),
     15: (0,),
 }
-_KNOWN = frozenset((1, minor, patch) for minor, patches in _PATCHES.items() for patch in patches)
+_KNOWN = frozenset(Version(1, minor, patch) for minor, patches in _PATCHES.items() for patch in patches)
 # plugin → a regular expression for its known options, the same in all releases since 1.12.0. `answer name` of `rewrite`
 # is missing: the library lists it, but compares only the first word and so does not recognise it
 _ADDRESSES = r"\d{1,3}\.\d{1,3}\.\d{1,3}\.\d{1,3}|[0-9A-Fa-f]{1,4}:[:0-9A-Fa-f]+:[0-9A-Fa-f]{1,4}"

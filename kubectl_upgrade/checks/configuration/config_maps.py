@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, first_kubeadm_minor
 from kubectl_upgrade.model.cluster.kubeadm_config import AddOns, Broken, KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
@@ -52,7 +52,7 @@ def _api_version(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     written = config.api_version
     group, version = written[: len(_GROUP)], written.removeprefix(_GROUP)
     # each kubeadm rewrites it in its preferred version, so only the next kubeadm has to read this one
-    reader = _next_minor(facts, context)
+    reader = first_kubeadm_minor(facts, context)
     if group != _GROUP:
         yield Finding(
             Level.BLOCKER,
@@ -77,6 +77,7 @@ def _kube_proxy(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     answer = facts.add_ons.kube_proxy if isinstance(facts.add_ons, AddOns) else facts.add_ons
     deployed = not isinstance(facts.kube_proxy, Unknown)
     deleted = isinstance(facts.kube_proxy, Unknown) and not facts.kube_proxy.needed
+    first = first_kubeadm_minor(facts, context)
     installs = context.target.minor >= HAS_ADD_ON_PHASES
     if isinstance(answer, Unknown):
         yield Finding(
@@ -96,18 +97,13 @@ def _kube_proxy(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             + ("will create one with default settings" if installs else "will not upgrade kube-proxy"),
             fix="restore the ConfigMap if it had custom settings",
         )
-    elif answer is not None and deleted and _next_minor(facts, context) < HAS_ADD_ON_PHASES:
+    elif answer is not None and deleted and first < HAS_ADD_ON_PHASES:
         yield Finding(
             Level.BLOCKER,
-            f"the DaemonSet kube-proxy was deleted, but kubeadm v1.{_next_minor(facts, context)} recreates it as long "
-            "as its ConfigMap exists",
+            f"the DaemonSet kube-proxy was deleted, but kubeadm v1.{first} recreates it as long as its "
+            "ConfigMap exists",
             fix="save the ConfigMap and delete it too: kubectl -n kube-system delete cm kube-proxy",
         )
-
-
-def _next_minor(facts: Facts, context: CheckContext) -> int:
-    """The minor version of the first kubeadm that the plan runs."""
-    return min(context.target.minor, facts.kubeadm_config.kubernetes_version.minor + 1)
 
 
 def how_to_disable(config: KubeadmConfig, add_on: str) -> str:

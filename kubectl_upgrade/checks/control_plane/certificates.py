@@ -192,30 +192,20 @@ def _renewed_by_plan(
 
 def _expiring_soon(known: Mapping[str, Certificates], external_cas: Iterable[str], who: str) -> Iterator[Finding]:
     """Report certificates that expire soon, in one finding for all nodes. `who` says what renews them."""
-    expiring = {
-        node: [
-            c.ends for c in _signed(pki) if _kubeadm_renews(c, pki, external_cas) and _DAY <= c.ends - pki.now < _SOON
-        ]
-        for node, pki in known.items()
-    }
-    nodes = [node for node, ends in expiring.items() if ends]
-    if nodes:
-        first = min(min(ends) for ends in expiring.values() if ends)
+    expiring = [(node, end) for node, end, left in _renewable(known, external_cas) if _DAY <= left < _SOON]
+    if expiring:
+        nodes = dict.fromkeys(node for node, _ in expiring)
+        first = min(end for _, end in expiring)
         message = f"certificates on {', '.join(nodes)} expire soon, the first on {_date(first)}: {who}"
         yield Finding(Level.INFO, message)
 
 
 def _shortened(known: Mapping[str, Certificates], external_cas: Iterable[str], validity: int) -> Iterator[Finding]:
     """Report certificates whose validity a renewal would shorten, in one finding for all nodes."""
-    longer = {
-        node: [
-            c.ends for c in _signed(pki) if _kubeadm_renews(c, pki, external_cas) and c.ends > pki.now + validity + _DAY
-        ]
-        for node, pki in known.items()
-    }
-    nodes = [node for node, ends in longer.items() if ends]
-    if nodes:
-        last = max(max(ends) for ends in longer.values() if ends)
+    longer = [(node, end) for node, end, left in _renewable(known, external_cas) if left > validity + _DAY]
+    if longer:
+        nodes = dict.fromkeys(node for node, _ in longer)
+        last = max(end for _, end in longer)
         yield Finding(
             Level.WARN,
             f"certificates on {', '.join(nodes)} are valid until {_date(last)}, but this upgrade renews them for only "
@@ -224,6 +214,14 @@ def _shortened(known: Mapping[str, Certificates], external_cas: Iterable[str], v
             "(kubeadm.k8s.io/v1beta4): kubectl -n kube-system edit cm kubeadm-config; otherwise make sure that "
             "they are renewed before they expire",
         )
+
+
+def _renewable(known: Mapping[str, Certificates], external_cas: Iterable[str]) -> Iterator[tuple[str, int, int]]:
+    """For each certificate that kubeadm renews: its node, its expiry date, and the seconds until then."""
+    for node, pki in known.items():
+        for certificate in _signed(pki):
+            if _kubeadm_renews(certificate, pki, external_cas):
+                yield node, certificate.ends, certificate.ends - pki.now
 
 
 def _signed(pki: Certificates) -> list[Certificate]:

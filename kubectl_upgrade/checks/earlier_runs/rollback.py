@@ -80,7 +80,7 @@ def _compared(
     elif name in WORKLOADS:
         yield from _reverted_edits(name, was, now, changed_objects(facts))
     else:
-        rules = replaced_flags(target, _next_minor(target))
+        rules = replaced_flags(target, target.next_minor)
         old, new = (_without_dropped_gates(_with_replacements(settings, rules), target) for settings in (was, now))
         yield from _reverted_changes(name, old, new)
 
@@ -101,13 +101,9 @@ def _unmanaged_kube_proxy(version: Maybe[Version], target: Version) -> Iterator[
         )
 
 
-def _next_minor(version: Version) -> Version:
-    return Version(version.major, version.minor + 1, 0)
-
-
 def _dropped_gates(target: Version) -> set[str]:
     """The gates that the upgrade from `target` may have dropped. The rollback restores them."""
-    removed = (gate for rules in rules_between(target, _next_minor(target)) for gate in rules.removed_gates)
+    removed = (gate for rules in rules_between(target, target.next_minor) for gate in rules.removed_gates)
     return {gate.gate for gate in removed if gate.value is not None}
 
 

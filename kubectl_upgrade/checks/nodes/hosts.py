@@ -1,7 +1,8 @@
 """Checks of the nodes' machines: swap, clock, services and kernel."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 
 from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, systems
 from kubectl_upgrade.checks.nodes.cgroup_advice import cgroup_advice
@@ -173,15 +174,11 @@ def kernel(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     lenient = [(rule.minor, rule.kernel) for rule in rules if rule.kernel and rule.kernel.kubeadm == "warns"][-1:]
     if not strict and not lenient:
         return
-    for kernel, names in _kernels(facts).items():
-        yield from _old_kernel(kernel, names, strict + lenient)
-
-
-def _kernels(facts: Facts) -> Mapping[str, list[str]]:
-    nodes_by_kernel: dict[str, list[str]] = {}
+    nodes_by_kernel = defaultdict[str, list[str]](list)
     for node in facts.linux:
-        nodes_by_kernel.setdefault(node.kernel, []).append(node.name)
-    return nodes_by_kernel
+        nodes_by_kernel[node.kernel].append(node.name)
+    for kernel, names in nodes_by_kernel.items():
+        yield from _old_kernel(kernel, names, strict + lenient)
 
 
 def _old_kernel(kernel: str, names: Sequence[str], rules: Sequence[tuple[str, KernelRule]]) -> Iterator[Finding]:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 
-from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on
+from kubectl_upgrade.checks.base import Check, CheckContext, Finding, Level, finding_on, first_kubeadm_minor
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.host.configuration import KubeletSettings
@@ -34,7 +34,7 @@ def cri_socket(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     there, when the node is already drained. After a change of the container runtime the annotation may name the old
     socket, through which kubeadm cannot pull images (https://github.com/kubernetes/kubeadm/issues/2597).
     """
-    first = min(context.target.minor, facts.kubeadm_config.kubernetes_version.minor + 1)
+    first = first_kubeadm_minor(facts, context)
     # a rollback annotates Nodes again, from the file to which a later kubeadm has moved the socket
     from_file = (
         context.rollback or first >= _GATE_ON_SINCE or any(_GATE in given.gates for given in facts.kubeadm_config.given)

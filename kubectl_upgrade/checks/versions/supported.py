@@ -29,7 +29,7 @@ def too_old(current: Version) -> Finding | None:
     oldest = oldest_supported()
     if oldest.minors_above(current) <= 0:
         return None
-    following = Version(current.major, current.minor + 1, 0)
+    following = current.next_minor
     hops = f", one minor version at a time and starting with {following.line}" if following < oldest else ""
     fix = (
         f"upgrade it to {oldest.line} with `kubeadm upgrade`{hops} ({_KUBEADM_GUIDE}), then plan again. Nodes that "

@@ -11,6 +11,7 @@ from kubectl_upgrade.facts.forbidden import if_there, unless_forbidden
 from kubectl_upgrade.facts.nodes import read_nodes
 from kubectl_upgrade.facts.pods.placement import read_volumes
 from kubectl_upgrade.facts.pods.read import UNFINISHED, moving_pod, must_move, selector
+from kubectl_upgrade.facts.raw_objects import labels_of
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.cluster.nodes import MovingPod, NodeObject
 from kubectl_upgrade.model.cluster.placement import CORDON_TAINT
@@ -98,14 +99,16 @@ class WebhookReader:
         if not names or "" in names:
             return Servers(has_others=bool(names))
         path = f"/api/v1/namespaces/{namespace}/pods"
-        kept = self.cluster.list_mapped(path, lambda pod: pod if _name(pod) in names else None, fields=UNFINISHED)
+        kept = self.cluster.list_mapped(
+            path, lambda pod: pod if pod["metadata"]["name"] in names else None, fields=UNFINISHED
+        )
         pods = await unless_forbidden(kept, f"list pods in {namespace}")
         return pods if isinstance(pods, Unknown) else Servers(pods)
 
     async def _intercepts(
         self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[NodeObject]
     ) -> dict[Need, bool]:
-        own, labels = pods[0]["metadata"]["namespace"], _labels(pods[0])
+        own, labels = pods[0]["metadata"]["namespace"], labels_of(pods[0])
         evicted = await self._other_namespaces(webhook, pods)
         # Evictions and Bindings have no labels, and neither have the Leases of this tool and of leader elections
         requests: list[tuple[Need, Request, str, Mapping[str, str]]] = [
@@ -158,7 +161,7 @@ class WebhookReader:
             namespace = self._namespaces[name]
             if namespace is None or isinstance(namespace, Unknown):
                 return None
-            labels |= _labels(namespace)
+            labels |= labels_of(namespace)
         return selector(raw)(labels)
 
 
@@ -168,11 +171,3 @@ def _ready_targets(slices: Iterable[Json]) -> Iterator[str]:
         if (endpoint.get("conditions") or {}).get("ready") is not False:
             target = endpoint.get("targetRef") or {}
             yield target["name"] if target.get("kind") == "Pod" else ""
-
-
-def _name(obj: Json) -> str:
-    return str(obj["metadata"]["name"])
-
-
-def _labels(obj: Json) -> Mapping[str, str]:
-    return obj["metadata"].get("labels") or {}

@@ -165,7 +165,7 @@ _COMPONENTS = ("etcd", *CONTROL_PLANE_COMPONENTS)
 @parser
 def components(lines: Lines) -> Components:
     """Health of a node's control plane components, and the static pods that its kubelet runs."""
-    said = dict(line.partition(" ")[::2] for line in lines.all("health"))
+    said = lines.pairs("health")
     kubelet = lines.one("kubelet")
     # static pods of other components are ignored
     pods = tuple(pod for pod in map(_pod, lines.all("static-pod")) if pod.component in _COMPONENTS)

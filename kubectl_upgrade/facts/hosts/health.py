@@ -23,8 +23,8 @@ def health(lines: Lines) -> Health:
         cri_disabled=bool(lines.all("cri-disabled")),
         no_etcd_data=bool(lines.all("no-etcd-data")),
         node_name="".join(lines.all("node-name")).lower(),
-        kubelet_flags=dict(line.partition(" ")[::2] for line in lines.all("kubelet-flag")),
-        addresses=dict(line.partition(" ")[::2] for line in lines.all("address")),
+        kubelet_flags=lines.pairs("kubelet-flag"),
+        addresses=lines.pairs("address"),
         available_mib=next((int(kib) // 1024 for kib in lines.all("available-kib")), None),
         cgroup_drivers=tuple("".join(lines.all("cgroup-drivers")).split()),
     )

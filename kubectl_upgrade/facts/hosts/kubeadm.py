@@ -1,14 +1,11 @@
 """What kubeadm has left on a node: its files, and the paths that its configuration names."""
 
-from typing import Literal
-
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
 from kubectl_upgrade.model.cluster.endpoint import host_and_port, join_host_port
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Kubeadm
 from kubectl_upgrade.model.host.configuration import ConfiguredPaths
 from kubectl_upgrade.model.versions import Version
-from kubectl_upgrade.text.parse_errors import ParseError
 from kubectl_upgrade.world.nodes.bundle import ARGUMENT
 
 
@@ -20,7 +17,7 @@ def kubeadm(lines: Lines) -> Kubeadm:
         control_plane=lines.yes("control-plane"),
         kubeadm=_binary(lines.one("kubeadm")),
         kubelet=_binary(lines.one("kubelet")),
-        patches=_patches(lines.one("patches")),
+        patches=lines.one_of("patches", "none", "standard"),
         admin_conf=lines.yes("admin-conf"),
         instance_config="yes" in lines.all("instance-config"),
     )
@@ -28,14 +25,6 @@ def kubeadm(lines: Lines) -> Kubeadm:
 
 def _binary(text: str) -> Version | None:
     return None if text == "none" else Version.parse(text)
-
-
-def _patches(text: str) -> Literal["none", "standard"]:
-    if text == "none":
-        return "none"
-    if text == "standard":
-        return "standard"
-    raise ParseError(f"patches {text!r}")
 
 
 def configured_paths_question(config: KubeadmConfig) -> tuple[str, ...]:

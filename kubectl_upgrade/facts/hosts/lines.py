@@ -36,6 +36,17 @@ class Lines:
             raise ParseError(f"expected one line {key!r}, found {len(values)}")
         return values[0]
 
+    def one_of[T: str](self, key: str, *choices: T) -> T:
+        """Like `one`, for a key that has one of these values."""
+        value = self.one(key)
+        if value not in choices:
+            raise ParseError(f"{key} {value!r}")
+        return value
+
+    def pairs(self, key: str) -> dict[str, str]:
+        """The first word of each value → the rest of it."""
+        return dict(value.partition(" ")[::2] for value in self.all(key))
+
     def yes(self, key: str) -> bool:
         value = self.one(key)
         if value not in {"yes", "no"}:

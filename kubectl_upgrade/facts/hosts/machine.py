@@ -2,7 +2,6 @@
 
 from base64 import b64decode
 from math import isfinite
-from typing import Literal
 
 from kubectl_upgrade.facts.hosts.certificates import common_name
 from kubectl_upgrade.facts.hosts.lines import Lines, parser
@@ -29,7 +28,7 @@ def host(lines: Lines) -> Host:
         boot_id=lines.one("boot-id"),
         os_id=lines.one("os-id"),
         os_version=lines.one("os-version"),
-        cgroup=_cgroup(lines.one("cgroup")),
+        cgroup=lines.one_of("cgroup", "v1", "v2"),
         host_key=lines.one("host-key"),
         cgroup_v1=_cgroup_v1(lines) if lines.all("kernel") else None,
     )
@@ -41,7 +40,7 @@ def _cgroup_v1(lines: Lines) -> CgroupV1:
         systemd=int("".join(lines.all("systemd")) or 0),
         container=bool(lines.all("container")),
         arguments=lines.all("cgroup-argument"),
-        boot_tool="".join(lines.all("boot-tool")[:1]),
+        boot_tool=lines.first("boot-tool"),
     )
 
 
@@ -49,14 +48,6 @@ def _cgroup_v1(lines: Lines) -> CgroupV1:
 def boot(lines: Lines) -> Boot:
     """The current boot of a machine."""
     return Boot(id=lines.one("id"), since=int(lines.one("since")), clock=int(lines.one("clock")))
-
-
-def _cgroup(text: str) -> Literal["v1", "v2"]:
-    if text == "v1":
-        return "v1"
-    if text == "v2":
-        return "v2"
-    raise ParseError(f"cgroup {text!r}")
 
 
 @parser
@@ -80,7 +71,6 @@ _KIB_IN_MIB = 1024
 @parser
 def system(lines: Lines) -> System:
     """The state of a node's machine: clock, disks, swap, kubelet service and package manager."""
-    since = lines.all("kubelet-seconds")
     return System(
         clock=_clock(lines.one("clock")),
         free_space=tuple(_free_space(line, lines.all("eviction")) for line in lines.all("room")),
@@ -88,7 +78,7 @@ def system(lines: Lines) -> System:
         images=lines.all("image"),
         programs=lines.all("programs") or (PROGRAMS_FOLDER,),
         swaps=lines.all("swap"),
-        kubelet_seconds=int(since[0]) if since else None,
+        kubelet_seconds=next(map(int, lines.all("kubelet-seconds")), None),
         kube_proxy_mode="".join(lines.all("kube-proxy-mode")),
         subordinate_ids=next(map(_range, lines.all("subordinate-ids")), None),
         selinux=bool(lines.all("selinux")),

@@ -57,10 +57,10 @@ def offers(lines: Lines) -> Offers:
     offered = Offers(
         versions=tuple(sorted(version for version, names in by_version.items() if len(names) > 1)),
         partly={version: min(names) for version, names in by_version.items() if len(names) == 1},
-        incomplete={Version.parse(version): files for version, files in _reasons(lines.all("incomplete")).items()},
+        incomplete={Version.parse(version): files for version, files in lines.pairs("incomplete").items()},
         served=lines.all("served"),
-        refused=_reasons(lines.all("refused")),
-        silent=_reasons(lines.all("silent")),
+        refused=lines.pairs("refused"),
+        silent=lines.pairs("silent"),
         key=_repository_key(lines),
         cached_by="".join(lines.all("cached-by")),
         retired_source="".join(lines.all("retired")),
@@ -98,10 +98,6 @@ def _keys(encoded: Sequence[str]) -> tuple[SigningKey, ...]:
     return ()
 
 
-def _reasons(lines: Sequence[str]) -> dict[str, str]:
-    return dict(line.partition(" ")[::2] for line in lines)
-
-
 _LONGEST = 256
 # what the script accepts; kubeadm-config may hold other names, such as a tag with a digest
 _PLAIN = re.compile(
@@ -118,11 +114,7 @@ def images_question(images: Iterable[str]) -> tuple[str, ...]:
 @parser
 def images(lines: Lines) -> dict[str, ImageSeen]:
     """Whether a node can pull images, by image: `registry.k8s.io/etcd:3.6.5-0`."""
-    seen = {}
-    for state in IMAGE_STATES:
-        for line in lines.all(state):
-            image, _, why = line.partition(" ")
-            seen[image] = ImageSeen(state, why)
+    seen = {image: ImageSeen(state, why) for state in IMAGE_STATES for image, why in lines.pairs(state).items()}
     if not seen:
         raise ParseError("no image was asked for")
     return seen

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any, Literal
+from typing import Any
 
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.kubeadm.kubeadm_config_edits import why_not_emulating
+from kubectl_upgrade.facts.raw_objects import annotations_of
 from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.cluster.kubeadm_config import (
     EMULATED_VERSION,
@@ -16,7 +17,7 @@ from kubectl_upgrade.model.cluster.kubeadm_config import (
 )
 from kubectl_upgrade.model.errors import PreflightError
 from kubectl_upgrade.model.host.configuration import ComponentFlags, component_flags, settings
-from kubectl_upgrade.model.names import EMULATION_ANNOTATION
+from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, EMULATION_ANNOTATION
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.older_formats.marks import etcd_pin
 from kubectl_upgrade.text.parse_errors import parse_failure
@@ -29,7 +30,10 @@ _IMAGE_REPOSITORY = "registry.k8s.io"
 _CLUSTER_NAME = "kubernetes"
 _VALIDITY = "8760h0m0s"
 _WITHOUT_DISABLED = frozenset({"kubeadm.k8s.io/v1beta2", "kubeadm.k8s.io/v1beta3"})
-_COMPONENTS = {section: component for component, section in SECTIONS.items() if component != "etcd"}
+
+
+# component → its section of ClusterConfiguration
+type _Sections = dict[str, Json]
 
 
 def kubeadm_config(config_map: Json) -> KubeadmConfig:
@@ -54,15 +58,11 @@ def kubeadm_config(config_map: Json) -> KubeadmConfig:
 
 def emulation(config_map: Json) -> Emulation:
     """Which run lets control planes emulate an earlier minor, and since when."""
-    written = _annotation(config_map, EMULATION_ANNOTATION)
+    written = annotations_of(config_map).get(EMULATION_ANNOTATION)
     if not written:
         return Emulation()
     short_run_id, line, since = (*written.split(), "", "", "")[:3]
     return Emulation(short_run_id=short_run_id or "unknown", line=line, since=since)
-
-
-def _annotation(config_map: Json, name: str) -> str:
-    return ((config_map.get("metadata") or {}).get("annotations") or {}).get(name) or ""
 
 
 def _parse(configuration: Any) -> KubeadmConfig:
@@ -71,7 +71,10 @@ def _parse(configuration: Any) -> KubeadmConfig:
     local = _mapping(etcd.get("local") or {}, "etcd.local")
     dns = _mapping(configuration.get("dns") or {}, "dns")
     external = _mapping(etcd.get("external") or {}, "etcd.external")
-    kind: Literal["stacked", "external"] = "external" if external else "stacked"
+    sections = {
+        component: _mapping(configuration.get(SECTIONS[component]) or {}, SECTIONS[component])
+        for component in CONTROL_PLANE_COMPONENTS
+    }
     # kubeadm drops `disabled` when it reads a version of its API that has no such field
     may_disable = _text(configuration, "apiVersion") not in _WITHOUT_DISABLED
     return KubeadmConfig(
@@ -79,7 +82,7 @@ def _parse(configuration: Any) -> KubeadmConfig:
         kubernetes_version=Version.parse(_text(configuration, "kubernetesVersion")),
         control_plane_endpoint=_text(configuration, "controlPlaneEndpoint"),
         image_repository=_text(configuration, "imageRepository") or _IMAGE_REPOSITORY,
-        etcd=kind,
+        etcd="external" if external else "stacked",
         etcd_image_tag=_text(local, "imageTag") or "none",
         etcd_image_repository=_text(local, "imageRepository") or "none",
         dns_image_repository=_text(dns, "imageRepository") or "none",
@@ -90,10 +93,10 @@ def _parse(configuration: Any) -> KubeadmConfig:
         certificate_seconds=int(duration_seconds(_text(configuration, "certificateValidityPeriod") or _VALIDITY)),
         certificate_names=tuple(_certificate_names(configuration)),
         etcd_data=_text(local, "dataDir") or "/var/lib/etcd",
-        needed_paths=tuple(_needed_paths(configuration, external)),
-        given=_given(configuration, local),
-        extra_parts=_extra_parts(configuration, local),
-        emulated=_emulated(configuration),
+        needed_paths=tuple(_needed_paths(sections, external)),
+        given=_given(configuration, sections | {"etcd": local}),
+        extra_parts=_extra_parts(sections | {"etcd": local}),
+        emulated=_emulated(sections),
     )
 
 
@@ -104,45 +107,39 @@ def _certificate_names(configuration: dict[str, Any]) -> Iterator[str]:
         yield endpoint[0]
 
 
-def _emulated(configuration: dict[str, Any]) -> dict[str, str]:
+def _emulated(sections: _Sections) -> dict[str, str]:
     versions = {
         component: emulated_line(value)
-        for section, component in _COMPONENTS.items()
-        for name, value in _arguments(_mapping(configuration.get(section) or {}, section))
+        for component, section in sections.items()
+        for name, value in _arguments(section)
         if name == EMULATED_VERSION
     }
     return {component: line for component, line in versions.items() if line}
 
 
-def _needed_paths(configuration: dict[str, Any], etcd: dict[str, Any]) -> Iterator[str]:
+def _needed_paths(sections: _Sections, etcd: dict[str, Any]) -> Iterator[str]:
     for key in ("caFile", "certFile", "keyFile"):
         if _text(etcd, key):
             yield _text(etcd, key)
-    for name in _COMPONENTS:
-        for volume in _mapping(configuration.get(name) or {}, name).get("extraVolumes") or ():
+    for section in sections.values():
+        for volume in section.get("extraVolumes") or ():
             # paths of other types, or without one, need not exist
             if volume.get("pathType") in {"File", "Directory"}:
                 yield _text(volume, "hostPath")
 
 
-def _given(configuration: dict[str, Any], etcd: dict[str, Any]) -> tuple[ComponentFlags, ...]:
+def _given(configuration: dict[str, Any], sections: _Sections) -> tuple[ComponentFlags, ...]:
     """The flags that kubeadm writes into manifests, and its own feature gates, with their places in kubeadm-config."""
-    sections = {name: _mapping(configuration.get(name) or {}, name) for name in _COMPONENTS}
     given = [
-        *(
-            component_flags(_COMPONENTS[name], f"{name}.extraArgs", _arguments(section))
-            for name, section in sections.items()
-        ),
-        component_flags("etcd", "etcd.local.extraArgs", _arguments(etcd)),
-        component_flags(
-            "kubeadm", "featureGates", (), settings(_mapping(configuration.get("featureGates") or {}, "featureGates"))
-        ),
+        component_flags(component, f"{SECTIONS[component]}.extraArgs", _arguments(section))
+        for component, section in sections.items()
     ]
+    gates = _mapping(configuration.get("featureGates") or {}, "featureGates")
+    given.append(component_flags("kubeadm", "featureGates", (), settings(gates)))
     return tuple(place for place in given if place.flags or place.gates)
 
 
-def _extra_parts(configuration: dict[str, Any], etcd: dict[str, Any]) -> dict[str, tuple[str, ...]]:
-    sections = {component: configuration.get(name) or {} for name, component in _COMPONENTS.items()} | {"etcd": etcd}
+def _extra_parts(sections: _Sections) -> dict[str, tuple[str, ...]]:
     parts_by_component = {
         component: (
             *(f"env {variable.get('name')}" for variable in section.get("extraEnvs") or ()),

@@ -1,9 +1,10 @@
 """Parses MachineDeployments, MachinePools, Clusters and Machines, and builds the patch that sets a version."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from kubectl_upgrade.facts.pods.read import controller
+from kubectl_upgrade.facts.raw_objects import annotations_of, labels_of
 from kubectl_upgrade.model.cluster.machines import (
     MACHINE_CONTROLLER,
     ClusterApi,
@@ -16,7 +17,7 @@ from kubectl_upgrade.model.cluster.machines import (
     Rollout,
 )
 from kubectl_upgrade.model.names import ROLLOUT_LABEL
-from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.versions import Version, parse_version
 from kubectl_upgrade.older_formats.marks import ROLLOUT_ANNOTATION
 from kubectl_upgrade.text.units import duration_seconds
 from kubectl_upgrade.world import Json
@@ -43,7 +44,7 @@ def deployment_object(api: MachineApi, raw: Json) -> DeploymentObject:
     metadata, spec = raw["metadata"], raw.get("spec") or {}
     strategy = strategy_of(spec)
     rolling = strategy.get("rollingUpdate") or {}
-    owner = controller(raw) or next(iter(_owners(raw)), None)
+    owner = controller(raw) or next(iter(metadata.get("ownerReferences") or ()), None)
     skipped = tuple(filter(None, map(str.strip, annotations_of(raw).get(SKIP_CHECKS, "").split(","))))
     return DeploymentObject(
         api=api,
@@ -57,8 +58,8 @@ def deployment_object(api: MachineApi, raw: Json) -> DeploymentObject:
         paused="its own spec or annotation" if is_paused(raw) else "",
         cluster=spec.get("clusterName", ""),
         owner=owner_text(owner),
-        topology=_BY_TOPOLOGY in _labels(raw),
-        topology_name=next((_labels(raw)[key] for key in _TOPOLOGY_NAMES if key in _labels(raw)), ""),
+        topology=_BY_TOPOLOGY in labels_of(raw),
+        topology_name=next((labels_of(raw)[key] for key in _TOPOLOGY_NAMES if key in labels_of(raw)), ""),
         skew_checks=tuple(check for check in _skew_checks(spec) if not {check, "All"} & set(skipped)),
         skipped_checks=skipped,
         rolled_out_by=rolled_out_by(raw),
@@ -132,7 +133,7 @@ def machine_object(api: MachineApi, raw: Json, current_sets: Collection[str] = (
         node_uid=node.get("uid", ""),
         provider_id=spec.get("providerID") or "",
         current=is_current(raw, current_sets),
-        control_plane=_CONTROL_PLANE in _labels(raw) and not metadata.get("deletionTimestamp"),
+        control_plane=_CONTROL_PLANE in labels_of(raw) and not metadata.get("deletionTimestamp"),
         skips_drain=SKIP_DRAIN in annotations_of(raw),
         drain_limit=drain_limit(raw),
     )
@@ -164,7 +165,7 @@ def is_paused(raw: Json) -> bool:
 
 def rolled_out_by(raw: Json) -> str:
     """First 8 digits of the run that changed its version and still waits for its rollout."""
-    label = _labels(raw).get(ROLLOUT_LABEL)
+    label = labels_of(raw).get(ROLLOUT_LABEL)
     return label or annotations_of(raw).get(ROLLOUT_ANNOTATION, "").partition(" ")[0]
 
 
@@ -196,11 +197,7 @@ def current_set(deployment: Json, sets: Sequence[Json]) -> str:
     """The uid of the MachineSet that has the MachineDeployment's current template; empty until there is one."""
     if not rollout(deployment).observed:
         return ""
-    own = [
-        machine_set
-        for machine_set in sets
-        if (controller(machine_set) or {}).get("uid") == deployment["metadata"]["uid"]
-    ]
+    own = [machine_set for machine_set in sets if owns(deployment, machine_set)]
     # a forced rollout creates another MachineSet with the same template
     newest = max(
         (machine_set for machine_set in own if _template(machine_set) == _template(deployment)),
@@ -208,6 +205,11 @@ def current_set(deployment: Json, sets: Sequence[Json]) -> str:
         default=None,
     )
     return str(newest["metadata"]["uid"]) if newest else ""
+
+
+def owns(owner: Json, raw: Json) -> bool:
+    """Whether the first object is the controller of the second."""
+    return bool((controller(raw) or {}).get("uid") == owner["metadata"]["uid"])
 
 
 def is_current(machine: Json, current_sets: Collection[str]) -> bool:
@@ -246,30 +248,9 @@ def go_seconds(text: str) -> float | None:
     return seconds if seconds >= 0 else None
 
 
-def annotations_of(raw: Json) -> Mapping[str, str]:
-    """The annotations of an object, or of an entry in a topology."""
-    return (raw.get("metadata") or {}).get("annotations") or {}
-
-
-def _labels(raw: Json) -> Mapping[str, str]:
-    return raw["metadata"].get("labels") or {}
-
-
-def _owners(raw: Json) -> Sequence[Json]:
-    return raw["metadata"].get("ownerReferences") or ()
-
-
 def owner_text(owner: Json | None) -> str:
     """Kind and name of an owner reference, or `none`."""
     return f"{owner['kind']}/{owner['name']}" if owner else "none"
-
-
-def parse_version(text: str) -> Version | None:
-    """None if the text is not a version."""
-    try:
-        return Version.parse(text)
-    except ValueError:
-        return None
 
 
 def rollout(raw: Json) -> Rollout:

@@ -7,7 +7,7 @@ from kubectl_upgrade.facts.forbidden import FORBIDDEN
 from kubectl_upgrade.facts.machines.objects import (
     current_set,
     is_current,
-    parse_version,
+    owns,
     pool_object,
     rollout,
     spec_version,
@@ -18,7 +18,7 @@ from kubectl_upgrade.facts.pods.read import controller
 from kubectl_upgrade.model.cluster.machines import ClusterObject, MachineApi
 from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import ApiError
-from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.model.versions import Version, parse_version
 from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Cluster, Json
 
@@ -116,7 +116,7 @@ async def read_deployments(
     for raw in deployments:
         own = tuple(machine for machine in machines if _owns_machine(raw, machine, sets))
         names = set(map(node_name, own))
-        own_sets = tuple(machine_set for machine_set in sets.values() if _owns(raw, machine_set))
+        own_sets = tuple(machine_set for machine_set in sets.values() if owns(raw, machine_set))
         own_nodes = tuple(node for node in nodes if node.name in names)
         groups.append(Group(api=api, kind="MachineDeployment", raw=raw, sets=own_sets, machines=own, nodes=own_nodes))
     return groups
@@ -132,14 +132,10 @@ async def read_pools(cluster: Cluster, owner: ClusterObject, nodes: Sequence[Nod
         pool = pool_object(owner.api, raw)
         held = pool.paused or (pool.kind, pool.topology_name) in owner.deferred
         if pool.topology and pool.cluster == owner.name and not held:
-            own = tuple(machine for machine in machines if _owns(raw, machine))
+            own = tuple(machine for machine in machines if owns(raw, machine))
             own_nodes = tuple(node for node in nodes if node.uid in pool.node_uids)
             groups.append(Group(api=owner.api, kind=pool.kind, raw=raw, machines=own, nodes=own_nodes))
     return groups
-
-
-def _owns(owner: Json, raw: Json) -> bool:
-    return bool((controller(raw) or {}).get("uid") == owner["metadata"]["uid"])
 
 
 def _owns_machine(deployment: Json, machine: Json, sets: Mapping[str, Json]) -> bool:
@@ -147,7 +143,7 @@ def _owns_machine(deployment: Json, machine: Json, sets: Mapping[str, Json]) -> 
     if owner is None or owner["kind"] != "MachineSet":
         return False
     if owner["uid"] in sets:
-        return _owns(deployment, sets[owner["uid"]])
+        return owns(deployment, sets[owner["uid"]])
     # machine-controller may delete an old MachineSet while its last Machines are still being drained
     return bool(owner["name"].rpartition("-")[0] == deployment["metadata"]["name"])
 

@@ -4,7 +4,7 @@ import re
 from dataclasses import replace
 
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, if_there
-from kubectl_upgrade.facts.machines.objects import go_seconds, parse_version
+from kubectl_upgrade.facts.machines.objects import go_seconds
 from kubectl_upgrade.model.cluster.machines import (
     MACHINE_CONTROLLER,
     ClusterObject,
@@ -13,6 +13,7 @@ from kubectl_upgrade.model.cluster.machines import (
     Machines,
 )
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
+from kubectl_upgrade.model.versions import parse_version
 from kubectl_upgrade.world import Cluster, Json
 
 _FLAG = "-skip-eviction-after"

@@ -147,14 +147,14 @@ _WANTED_TRUE = (
     "HealthCheckSucceeded",
     "OwnerRemediated",
 )
-# conditions of a Machine that is being deleted: v1beta2 has one, True until it is gone; v1beta1 has one for each part
-_DELETING = ("Deleting",)
-_DELETION_STEPS = (
-    "PreDrainDeleteHookSucceeded",
-    "DrainingSucceeded",
-    "VolumeDetachSucceeded",
-    "PreTerminateDeleteHookSucceeded",
-)
+# conditions of a Machine that is being deleted, and their status meanwhile: v1beta2 has one, v1beta1 one for each part
+_WHILE_DELETING = {
+    "Deleting": "True",
+    "PreDrainDeleteHookSucceeded": "False",
+    "DrainingSucceeded": "False",
+    "VolumeDetachSucceeded": "False",
+    "PreTerminateDeleteHookSucceeded": "False",
+}
 # these sum up the others, so they are shown only when the others report nothing
 _SUMMARY = ("Ready", "Available")
 # longer messages are truncated; `kubectl describe` shows the rest
@@ -163,12 +163,8 @@ _CHARACTERS_SHOWN = 400
 
 def trouble(raw: Json) -> str:
     """The Machine's problems in human-readable form; empty if its status reports none."""
-    problems = list(_errors(raw))
-    if raw["metadata"].get("deletionTimestamp"):
-        problems += _deletion_status(raw)
-    else:
-        problems += _creation_status(raw)
-    return "; ".join(map(_one_line, problems))
+    status_of = _deletion_status if raw["metadata"].get("deletionTimestamp") else _creation_status
+    return "; ".join(map(_one_line, (*_errors(raw), *status_of(raw))))
 
 
 def _errors(raw: Json) -> Iterator[str]:
@@ -185,16 +181,10 @@ def _errors(raw: Json) -> Iterator[str]:
 
 def _deletion_status(raw: Json) -> Iterator[str]:
     conditions = _conditions(raw)
-    said = [
-        _describe_condition(conditions[kind]) for kind in _DELETING if conditions.get(kind, {}).get("status") == "True"
-    ]
-    said += [
-        _describe_condition(conditions[kind])
-        for kind in _DELETION_STEPS
-        if conditions.get(kind, {}).get("status") == "False"
-    ]
     yield f"deletion started at {raw['metadata']['deletionTimestamp']}"
-    yield from said
+    for kind, status in _WHILE_DELETING.items():
+        if conditions.get(kind, {}).get("status") == status:
+            yield _describe_condition(conditions[kind])
 
 
 def _creation_status(raw: Json) -> Iterator[str]:

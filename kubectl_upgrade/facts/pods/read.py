@@ -12,7 +12,7 @@ from kubectl_upgrade.facts.forbidden import unless_forbidden
 from kubectl_upgrade.facts.pods.declared_times import probe_seconds
 from kubectl_upgrade.facts.pods.local_volumes import local_volumes_of
 from kubectl_upgrade.facts.pods.placement import claims_of, placement_of
-from kubectl_upgrade.facts.raw_objects import is_ready
+from kubectl_upgrade.facts.raw_objects import annotations_of, condition_of, is_ready, labels_of
 from kubectl_upgrade.facts.shapes import PodShape
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_line
 from kubectl_upgrade.model.cluster.nodes import MovingPod, Pdb, TaggedImage
@@ -66,7 +66,7 @@ async def read_moving_pods(
 
 def moving_pod(pod: Json, matchers: Sequence[PdbMatcher]) -> MovingPod:
     """The pod's fields that matter for a drain."""
-    return _moving_pod(pod, _names(matchers, pod["metadata"].get("labels") or {}))
+    return _moving_pod(pod, _names(matchers, labels_of(pod)))
 
 
 def _names(matchers: Sequence[PdbMatcher], labels: Mapping[str, str]) -> tuple[str, ...]:
@@ -119,9 +119,7 @@ def _expected_start_seconds(pod: Json) -> int:
     allowed, status = probe_seconds(pod), pod.get("status", {})
     if not (allowed and is_ready(pod)):
         return allowed
-    ready_at = next(
-        condition.get("lastTransitionTime") for condition in status["conditions"] if condition["type"] == "Ready"
-    )
+    ready_at = condition_of(pod, "Ready").get("lastTransitionTime")
     if not (ready_at and status.get("startTime")):
         return allowed
     took = int((datetime.fromisoformat(ready_at) - datetime.fromisoformat(status["startTime"])).total_seconds())
@@ -137,7 +135,7 @@ def qualified_kind(owner: Json) -> str:
 
 def must_move(pod: Json) -> bool:
     """Whether a drain has to move it. Mirror pods, pods of DaemonSets, finished pods and our test pods stay."""
-    if MIRROR in (pod["metadata"].get("annotations") or {}) or is_test_pod(pod):
+    if MIRROR in annotations_of(pod) or is_test_pod(pod):
         return False
     owner = controller(pod)
     if owner is not None and owner["kind"] == "DaemonSet":
@@ -147,8 +145,7 @@ def must_move(pod: Json) -> bool:
 
 def is_test_pod(pod: Json) -> bool:
     """Whether take-pod-baseline or try-pod has created it."""
-    metadata = pod["metadata"]
-    return TEST_POD_LABEL in (metadata.get("labels") or {}) and metadata["namespace"] in TEST_POD_NAMESPACES
+    return TEST_POD_LABEL in labels_of(pod) and pod["metadata"]["namespace"] in TEST_POD_NAMESPACES
 
 
 def controller(pod: Json) -> Json | None:
@@ -174,14 +171,9 @@ class PdbMatcher:
 
 async def read_pdbs(cluster: Cluster, namespace: str = "") -> Maybe[tuple[PdbMatcher, ...]]:
     """The PodDisruptionBudgets of one namespace, or of the whole cluster."""
-    if namespace:
-        path = f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets"
-        return await unless_forbidden(
-            cluster.list_mapped(path, pdb_matcher), f"list poddisruptionbudgets.policy in {namespace}"
-        )
-    return await unless_forbidden(
-        cluster.list_mapped(_BUDGETS, pdb_matcher), "list poddisruptionbudgets.policy in all namespaces"
-    )
+    path = f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets" if namespace else _BUDGETS
+    permission = f"list poddisruptionbudgets.policy in {namespace or 'all namespaces'}"
+    return await unless_forbidden(cluster.list_mapped(path, pdb_matcher), permission)
 
 
 def by_namespace(matchers: Maybe[Sequence[PdbMatcher]]) -> dict[str, list[PdbMatcher]]:
@@ -284,14 +276,14 @@ async def read_apiserver_versions(cluster: Cluster) -> list[Version]:
 async def read_advertised_endpoint(cluster: Cluster) -> str:
     """The host:port of an API server, from kubeadm's annotation; empty when no pod has it."""
     pods = await cluster.list(_SYSTEM_PODS, labels="component=kube-apiserver")
-    endpoints = [(pod["metadata"].get("annotations") or {}).get(_ADVERTISED, "") for pod in pods]
+    endpoints = [annotations_of(pod).get(_ADVERTISED, "") for pod in pods]
     return next(filter(None, sorted(endpoints)), "")
 
 
 def static_pod(raw: Json) -> StaticPod:
     """A static pod or its mirror; the image is the running container's, which lags behind the specification."""
     spec, status = raw["spec"], raw.get("status", {})
-    component = (raw["metadata"].get("labels") or {}).get("component", "")
+    component = labels_of(raw).get("component", "")
     wanted = _image_of(component, spec["containers"])
     runs = [c for c in status.get("containerStatuses") or [] if "running" in c.get("state", {})]
     running = _image_of(component, runs)
@@ -303,7 +295,7 @@ def static_pod(raw: Json) -> StaticPod:
         image=wanted if running.startswith("sha256:") else running or wanted,
         ready=is_ready(raw),
         running=len(runs) == len(spec["containers"]),
-        advertised=(raw["metadata"].get("annotations") or {}).get(_ADVERTISED, ""),
+        advertised=annotations_of(raw).get(_ADVERTISED, ""),
         emulated=_emulated_by(words),
         has_admission_configuration=any("--admission-control-config-file" in word for word in words),
     )

@@ -76,9 +76,6 @@ class EtcdPin:
 
 def etcd_version(text: str) -> Version | None:
     """Read `3.5.24`, or an image tag such as `3.5.24-0`. None for anything else."""
-    try:
-        version = Version.of_tag(text)
-    except ValueError:
-        return None
+    version = Version.of_tag(text)
     # the number after the dash in a tag is the build of the image, not part of etcd's version
-    return Version(version.major, version.minor, version.patch)
+    return Version(version.major, version.minor, version.patch) if version else None

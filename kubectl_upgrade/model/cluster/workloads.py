@@ -87,8 +87,6 @@ class RunningImage:
 class ApiWriter:
     """An entry in an object's managedFields: a client that wrote the object through an API version."""
 
-    group_version: str
-    resource: str
     manager: str
     """the client's field manager, such as `helm`"""
     date: str

@@ -3,7 +3,8 @@
 from collections.abc import Callable
 
 from kubectl_upgrade.facts.admission.dry_runs import outcome_of
-from kubectl_upgrade.facts.machines.objects import annotations_of, is_paused, rolled_out_by, rollout_patch, spec_version
+from kubectl_upgrade.facts.machines.objects import is_paused, rolled_out_by, rollout_patch, spec_version
+from kubectl_upgrade.facts.raw_objects import annotations_of
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
 from kubectl_upgrade.model.names import ROLLOUT_LABEL
 from kubectl_upgrade.model.plan.planned_machines import ClusterTopology, MachineDeployment
