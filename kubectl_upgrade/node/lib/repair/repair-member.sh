@@ -109,8 +109,7 @@ listening_peers() (
 # last_error COMPONENT: print the fatal line of its newest log.
 last_error() {
     local log
-    log=$(pod_log_directories "$1" | while IFS= read -r log; do find "$log/$1" -name '*.log' -size +0 -printf '%T@ %p\n'; done 2>/dev/null |
-        sort -n | tail -n 1 | cut -d ' ' -f 2-)
+    log=$(container_logs "$1" -size +0 | tail -n 1)
     if [ -n "$log" ]; then
         tail -n 300 "$log" | cut -d ' ' -f 4- | error_summary
     fi

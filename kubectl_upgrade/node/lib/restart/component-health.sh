@@ -53,10 +53,7 @@ _has_exited() {
 
 # _newest_log COMPONENT: only logs since start_kubelet touched `started` count.
 _newest_log() {
-    local directory
-    pod_log_directories "$1" | while IFS= read -r directory; do
-        find "$directory/$1" -name '*.log' -newer "$exchange/started" -printf '%T@ %p\n' 2>/dev/null
-    done | sort -n | tail -n 1 | cut -d ' ' -f 2-
+    container_logs "$1" -newer "$exchange/started" | tail -n 1
 }
 
 # _exit_reason COMPONENT

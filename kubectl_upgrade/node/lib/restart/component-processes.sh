@@ -20,6 +20,15 @@ pod_log_directories() {
     find -H "${pod_logs:-$(find_pod_logs)}" -mindepth 1 -maxdepth 1 -name "kube-system_$1-*" ! -name '*_*_*-*' 2>/dev/null
 }
 
+# container_logs COMPONENT [FIND_TEST…]: print the paths of its containers' logs that pass these tests of find, the newest last.
+container_logs() {
+    local component="$1" directory
+    shift
+    pod_log_directories "$component" | while IFS= read -r directory; do
+        find "$directory/$component" -name '*.log' "$@" -printf '%T@ %p\n' 2>/dev/null
+    done | sort -n | cut -d ' ' -f 2-
+}
+
 # pids_of COMPONENT: print its process, whatever its manifest says now. The container runtime mounts
 # pods/UID/containers/NAME into each container, and only static pods have a UID without dashes. The runtime itself is not queried:
 # nodes may lack crictl, and containers keep running while the runtime is down, when they must still be found.

@@ -25,14 +25,6 @@ unit_log() {
         awk -v since="$since" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
 }
 
-# container_logs COMPONENT: print the paths of its containers' logs, the newest last.
-container_logs() {
-    local directory
-    pod_log_directories "$1" | while IFS= read -r directory; do
-        find "$directory/$1" -name '*.log' -printf '%T@ %p\n' 2>/dev/null
-    done | sort -n | cut -d ' ' -f 2-
-}
-
 # container_log FILE: Go prints every goroutine after some errors, so the error can be far from the end.
 container_log() {
     tail -n 5000 "$1" 2>/dev/null | cut -d ' ' -f 1,4-
