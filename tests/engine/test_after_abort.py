@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from kubectl_upgrade.engine.run_state.run import Limits
+from kubectl_upgrade.facts.kubeadm.cluster_configuration import PATH
 from kubectl_upgrade.model.errors import StoppedError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.operations.plan import plan_rollback
@@ -12,7 +13,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 from tests.support import golden
-from tests.support.operator import Operator, when_step_begins
+from tests.support.operator import Operator, leftovers, when_step_begins
 
 OPTIONS = Options(availability_probe=False)
 BY_KUBEADM = Options(availability_probe=False, one_restart=False)
@@ -82,3 +83,12 @@ async def test_a_rollback_has_restored_the_config_maps_only():
 async def test_nothing_was_changed_yet():
     operator = await stopped(node="cp1", step="backup-etcd", control_planes=1)
     golden.check((await operator.abort())[-3:], "--to", "ConfigMaps", "kube-proxy")
+
+
+async def test_a_kubeadm_config_that_cannot_be_parsed_does_not_prevent_an_abort():
+    operator = await stopped(node="cp1", step="backup-etcd", control_planes=1)
+    api = simulated_world(operator.model).cluster
+    text = (await api.get(PATH))["data"]["ClusterConfiguration"] + "certificateValidityPeriod: 365d\n"
+    await api.patch(PATH, {"data": {"ClusterConfiguration": text}})
+    assert "cannot determine the state of the cluster" in (await operator.abort())[-1]
+    assert await leftovers(operator.model) == []

@@ -67,8 +67,8 @@ async def test_an_edit_that_no_check_has_seen_stops_the_run_at_its_node(operator
     assert_upgraded(operator.model)
 
 
-async def test_a_stored_waiver_without_a_list_covers_every_edit(operator):
-    plan = replace(await operator.plan(), waivers=WAIVED.waivers)
+async def test_a_waiver_with_covers_all_accepts_every_edit(operator):
+    plan = replace(await operator.plan(), waivers=(replace(WAIVED.waivers[0], covers="all"),))
     edit(operator, "w1")
     await operator.apply(plan)
     assert_upgraded(operator.model)

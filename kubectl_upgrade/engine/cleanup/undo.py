@@ -184,9 +184,11 @@ async def undo_pin(run: Run) -> None:
     """
     config_map = await run.api(lambda: run.world.cluster.get(PATH))
     pin = etcd_pin(config_map)
+    planned = {getattr(step, "tag", None) for step in run.plan.steps_of(RetiredStep)}
+    if not planned and pin.short_run_id != run.short_id:
+        return  # before parsing, because an invalid ClusterConfiguration must not prevent an abort
     tag = kubeadm_config(config_map).etcd_image_tag
     if pin.short_run_id != run.short_id:
-        planned = {getattr(step, "tag", None) for step in run.plan.steps_of(RetiredStep)}
         if not pin.short_run_id and tag in planned - {run.plan.cluster_configuration.etcd_image_tag}:
             run.note(
                 f"etcd.local.imageTag is {tag}, as in this plan, but there is no record that this run set it. "
