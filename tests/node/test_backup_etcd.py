@@ -8,7 +8,7 @@ import pytest
 from tests.node.manifests import manifest
 from tests.support import golden
 from tests.support.lab_cache import cached_files
-from tests.support.node.etcd_backup import URL, etcd, node, running, says
+from tests.support.node.etcd_backup import URL, etcd, node, restore_as_documented, running, says
 from tests.support.node.machine import KEEP, Machine
 
 __all__ = ["etcd", "node"]  # fixtures
@@ -48,6 +48,25 @@ def test_a_backup_that_lacks_linked_files_is_refused(etcd: Machine) -> None:
     assert "etc/kubernetes/manifests/etcd.yaml is not in the backup" in done.text
 
 
+def test_extracting_a_whole_backup_keeps_the_permissions_of_the_root_directory(etcd: Machine) -> None:
+    etcd.write("/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver", "--advertise-address=::1"))
+    etcd.write("/etc/kubernetes/admin.conf", "")
+    etcd.program("curl", "#!/bin/sh\nprintf '{}\\n200'\n")
+    assert etcd.act("backup-etcd", "v1.35.4").code == 0
+    etcd.must(f"chmod 755 / /var /var/lib && tar --extract --file {PLACE}/kubernetes.tar --directory /")
+    assert etcd.must("stat -c %a / /var /var/lib").split() == ["755"] * 3
+    assert len(etcd.must("cat /var/lib/kubelet/upgrade-cp-objects").splitlines()) == 6
+
+
+def test_a_backup_claims_no_objects_if_the_api_server_was_not_asked(etcd: Machine) -> None:
+    done = etcd.act("backup-etcd", "v1.35.4")
+    assert (done.code, "kubeadm's ConfigMaps and add-ons" in done.text) == (0, True)
+    etcd.must(f"mv {PLACE} {BACKUPS}/01234567-v1.35.4")
+    found = etcd.fact("backups")
+    assert isinstance(found, tuple), found
+    assert [backup.objects for backup in found] == [False]
+
+
 def test_certificates_behind_a_link_are_saved(etcd: Machine) -> None:
     etcd.must("mv /etc/kubernetes/pki /elsewhere && ln -s /elsewhere /etc/kubernetes/pki")
     _saves_and_restores(etcd, "/elsewhere/ca.crt")
@@ -61,13 +80,10 @@ def test_certificates_in_another_folder_are_saved(etcd: Machine, folder: str) ->
 
 
 def _saves_and_restores(machine: Machine, file: str) -> None:
-    """Run the restore command from the documentation."""
     done = machine.act("backup-etcd", "v1.35.4")
     assert done.code == 0, done.text
     machine.must(f"rm {file} /var/lib/kubelet/config.yaml")
-    page = (Path(__file__).parents[2] / "docs/guides/recovery.md").read_text()
-    restore = page.partition("    systemctl stop kubelet\n")[2].partition("\n\n")[0]
-    machine.must("set -e\n" + restore.replace("BACKUP", "0123-v1.35.4"))
+    restore_as_documented(machine, "0123-v1.35.4")
     assert machine.must(f"cat {file}") == "certificate\n"
     assert not machine.file("/var/lib/kubelet/config.yaml").exists()
 

@@ -1,13 +1,18 @@
 """Backups on a node: what the fact says of them, whatever lies there, and how they are deleted."""
 
+import shutil
+
 import pytest
 
-from tests.compatibility.samples import RELEASES
+from tests.compatibility.samples import SAMPLES
+from tests.support.node.etcd_backup import restore_as_documented
 from tests.support.node.machine import Machine
 
 BACKUPS = "/var/backups/upgrade-cp"
 NAME = "01234567-v1.35.4"
-RELEASED = next(release / "backups" for release in RELEASES if (release / "backups").exists())
+RELEASED = SAMPLES / "5705a85/backups"
+# that release's backup-etcd.sh has written it, with stand-ins for etcdctl, etcdutl and the API server
+WITH_OBJECTS = SAMPLES / "56b25c7/backups/89abcdef-v1.35.4"
 
 
 @pytest.fixture
@@ -48,6 +53,38 @@ def test_a_backup_of_a_released_version_is_listed_and_deleted(node: Machine) -> 
     assert names(node) == []
     again = node.act("remove-backups", NAME)
     assert (again.code, again.text) == (0, f"already deleted: {BACKUPS}/{NAME}\n")
+
+
+@pytest.fixture
+def with_objects(bare: Machine) -> Machine:
+    """A control plane that has lost /etc/kubernetes, with a released backup that includes kubeadm's objects."""
+    bare.must(f"rm -rf {BACKUPS} /etc/kubernetes /var/lib/kubelet && mkdir -p -m 700 {BACKUPS}")
+    shutil.copytree(WITH_OBJECTS, bare.file(f"{BACKUPS}/{WITH_OBJECTS.name}"))
+    return bare
+
+
+def test_the_objects_in_a_backup_of_a_released_version_are_read(with_objects):
+    (backup,) = with_objects.fact("backups")
+    assert (backup.name, backup.complete, backup.objects) == (WITH_OBJECTS.name, True, True)
+    assert backup.images["kube-apiserver"] == "registry.k8s.io/kube-apiserver:v1.34.4"
+    saved = with_objects.fact("saved-config-maps", backup.name)
+    assert (str(saved.configuration.kubernetes_version), saved.configuration.etcd) == ("v1.34.4", "stacked")
+    assert saved.settings["kubeadm-config"]["networking.serviceSubnet"] == '"10.96.0.0/12"'
+    assert saved.settings["kubelet-config"]["maxPods"] == "200"
+    assert saved.settings["kube-proxy"] == {"mode": '"nftables"'}
+    assert saved.settings["coredns"][".:53 cache"] == "30"
+    assert saved.settings["deployments/coredns"]["spec.selector.matchLabels.k8s-app"] == '"kube-dns"'
+    assert saved.settings["daemonsets/kube-proxy"]["spec.selector.matchLabels.k8s-app"] == '"kube-proxy"'
+    assert "kube-scheduler/--leader-elect" in saved.manifest_digests
+
+
+def test_a_released_backup_is_restored_without_locking_users_out(with_objects):
+    """Its archive has `./`, `./var` and `./var/lib` with the mode 0700."""
+    with_objects.must("chmod 755 / /var /var/lib")
+    restore_as_documented(with_objects, WITH_OBJECTS.name)
+    assert with_objects.must("cat /etc/kubernetes/pki/ca.crt") == "certificate\n"
+    assert len(with_objects.must("ls /etc/kubernetes/manifests").split()) == 4
+    assert with_objects.must("stat -c %a / /var /var/lib").split() == ["755"] * 3
 
 
 def test_a_backup_from_between_two_steps_says_so(node: Machine) -> None:

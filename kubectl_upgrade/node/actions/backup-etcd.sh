@@ -169,8 +169,10 @@ save_files() {
         save_objects "$partial/objects" ||
             report_not_saved "kubeadm's ConfigMaps and add-ons: $why. A rollback needs them from at least one control plane"
     fi
+    # Without its directories, whose mode 0700 a restore would give to /, /var and /var/lib.
+    [ ! -s "$partial/objects/$objects_file" ] || set -- "$@" --directory "$partial/objects" "./$objects_file"
     tar --create --file "$partial/kubernetes.tar" --directory / --numeric-owner --exclude=etc/kubernetes/tmp \
-        --exclude='.upgrade-cp-new-*' "$@" --directory "$partial/objects" . || fail "cannot archive $*" "$fix_error_above"
+        --exclude='.upgrade-cp-new-*' "$@" || fail "cannot archive $*" "$fix_error_above"
     rm -r "$partial/objects"
     # tar saves a symbolic link, not the files behind it.
     for file in "$manifests/etcd.yaml" "$manifests/kube-apiserver.yaml" "$pki/ca.crt"; do

@@ -3,6 +3,7 @@
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -58,3 +59,10 @@ def etcd(node: Machine) -> Iterator[Machine]:
     says(node)
     with running(node, f"exec /opt/etcd --advertise-client-urls={URL}"):
         yield node
+
+
+def restore_as_documented(machine: Machine, backup: str) -> None:
+    """Run the commands with which the manual restores /etc/kubernetes."""
+    page = (Path(__file__).parents[3] / "docs/guides/recovery.md").read_text()
+    commands = page.partition("    systemctl stop kubelet\n")[2].partition("\n\n")[0]
+    machine.must("set -e\n" + commands.replace("BACKUP", backup))
