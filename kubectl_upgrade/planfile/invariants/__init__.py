@@ -38,6 +38,7 @@ _STRUCTURE = (
 )
 _ALWAYS = (
     *_STRUCTURE,
+    stages.no_step_is_retired,
     etcd.backups_are_of_control_planes,
     etcd.etcd_services_stop_one_at_a_time,
     stages.many_at_once_is_safe,
@@ -107,11 +108,11 @@ MAX_WORK = 1_000_000
 def check(plan: Plan) -> list[Problem]:
     """List every violation with its location in the plan. The list is empty if the plan is safe to apply.
 
-    A plan with retired steps is never applied, so only its structure is checked.
+    A converted plan with retired steps is never applied, so only its structure is checked.
     """
     resolved = resolve_plan(plan)
     if sum(len(stage.targets) * len(stage.stage.steps) for stage in resolved.stages) > MAX_WORK:
         return [Problem(("hops",), f"the plan has more than {MAX_WORK} steps in total", "split the plan")]
     further = _OF_ROLLBACKS if plan.is_rollback else _OF_UPGRADES
-    invariants = _STRUCTURE if retired_steps(plan) else (*_ALWAYS, *further)
+    invariants = _STRUCTURE if plan.converted_from and retired_steps(plan) else (*_ALWAYS, *further)
     return list(dict.fromkeys(problem for invariant in invariants for problem in invariant(resolved)))

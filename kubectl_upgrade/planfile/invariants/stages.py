@@ -12,6 +12,7 @@ from kubectl_upgrade.steps import STEPS
 from kubectl_upgrade.steps.base import Pinned, Step
 from kubectl_upgrade.steps.components.kubeadm import KubeadmUpgrade
 from kubectl_upgrade.steps.draining.drain import DrainNode
+from kubectl_upgrade.steps.retired import RetiredStep
 from kubectl_upgrade.steps.traits import installs_kubelet, restarts_anything
 
 # Many nodes may change their repository or held packages at once. Any other change interrupts something on the node.
@@ -71,6 +72,13 @@ def steps_stand_where_they_belong(resolved: ResolvedPlan) -> Iterator[Problem]:
                 yield Problem(
                     stage.at(index), f"{step.NAME} needs a {step.ON} target, but this stage has a {place} target"
                 )
+
+
+def no_step_is_retired(resolved: ResolvedPlan) -> Iterator[Problem]:
+    """Retired steps are only registered so that stored plans can be shown."""
+    for stage in resolved.stages:
+        for index, step in stage.steps(RetiredStep):
+            yield Problem(stage.at(index), f"{step.NAME} is retired, and no longer runs", "remove it")
 
 
 def many_at_once_is_safe(resolved: ResolvedPlan) -> Iterator[Problem]:

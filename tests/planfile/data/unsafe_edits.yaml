@@ -460,7 +460,18 @@ kubelets_follow_control_planes:
   old: '  - stage: other-control-planes'
   new: "  - {stage: early, targets: [w1], steps: [{do: prepare-kubelet, with: {version: v1.35.4}}]}\n  - stage: other-control-planes"
 
+no_step_is_retired:
+- message: unpin-etcd is retired
+  line: '- {stage: early'
+  old: '  - stage: other-control-planes'
+  new: "  - {stage: early, targets: cluster, steps: [{do: unpin-etcd}]}\n  - stage: other-control-planes"
+
 workers_have_their_own_steps:
+- message: restart-kubelet runs on w1, which is a worker
+  line: '- {do: restart-kubelet'
+  stage: canary
+  old: 'do: replace-kubelet'
+  new: 'do: restart-kubelet'
 - message: kubeadm-node runs on w1, which is a worker
   line: '- {do: kubeadm-node, with: {version: v1.35.4, ignorePreflightErrors: [SystemVerification]}}'
   stage: other-control-planes
