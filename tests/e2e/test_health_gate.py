@@ -39,7 +39,7 @@ def hook_that_breaks_the_cni(lab: Lab, directory: Path) -> Path:
 
 
 def without_test_pods(document) -> None:
-    """Make the plan like one of an earlier release, in which only the engine's own guards can notice the fault."""
+    """Delete the step try-pod, so that only the engine's own guards can notice the fault."""
     for stage in document["hops"][0]["stages"]:
         stage["steps"] = [step for step in stage["steps"] if step["do"] != "try-pod"]
 

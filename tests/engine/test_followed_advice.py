@@ -146,7 +146,7 @@ async def test_cri_dockerd_blocks_only_an_upgrade_that_breaks_it(version, to, bl
 
 @pytest.mark.slow
 async def test_cri_dockerd_does_not_stop_a_run_that_is_under_way():
-    """An earlier release, which lacked the rule, may have started the run."""
+    """A partial upgrade would be worse than the broken `kubectl exec`."""
     operator = Operator(sample(3, 1, "v1.34.4"))
     plan = await operator.plan("v1.36")
     when_stage_begins(operator, "other-control-planes", lambda: operator.stop.ask("stopped"))

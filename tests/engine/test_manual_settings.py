@@ -115,7 +115,7 @@ async def test_a_change_of_kubelet_config_after_plan_overwrites_no_value():
 
 @pytest.mark.slow
 async def test_a_plan_that_only_warns_of_a_change_of_kubelet_config_rolls_it_out():
-    """Plans of earlier releases have no `regenerated`."""
+    """Without keep-settings, the plan has no `regenerated` fields."""
     operator = cluster()
     change_kubelet_config(operator.model, clusterDomain="new.example")
     plan = await operator.plan(TO)

@@ -45,7 +45,7 @@ def never_start(model):
 
 
 def strict(plan):
-    """The plan with the drains of earlier releases, which never evict a pod whose restart has failed."""
+    """The plan with drains that never evict a pod whose restart has failed."""
     return with_drains(plan, failed_surge="stop")
 
 

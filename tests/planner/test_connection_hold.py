@@ -64,7 +64,7 @@ async def test_with_ipvs_the_plan_does_not_say_that_pods_on_the_control_plane_wa
 
 @pytest.mark.slow
 async def test_a_plan_that_was_made_without_the_hold_gets_none_when_the_node_can_hold():
-    """Earlier releases made such plans wherever the kernel lacked xt_time."""
+    """The hold changes the firewall, which only the reviewed plan can allow."""
     operator = Operator(sample(1, 1))
     operator.model.nodes["cp1"].has_firewall = False
     plan = await operator.plan(options=Options())

@@ -19,7 +19,7 @@ def set_clock(model: ModelCluster, text: str) -> None:
 
 
 def window_for_workers_only(plan: Plan) -> Plan:
-    """The plan as earlier releases wrote it: its control planes are upgraded at any time."""
+    """The plan without a window for its control planes, which are then upgraded at any time."""
     hops = (
         replace(hop, stages=tuple(s if s.works_on_pool else replace(s, window=None) for s in hop.stages))
         for hop in plan.hops
