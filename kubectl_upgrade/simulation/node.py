@@ -4,6 +4,7 @@ import asyncio
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Literal
 
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES
@@ -118,6 +119,15 @@ class KubeletBaseline:
     edits: set[str] = field(default_factory=set)
     """the fields that were kept when the file was last written"""
     is_backed_up: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PassedTrial:
+    """The record of a control plane's trial. The next run takes over that of `prepare`."""
+
+    settings: tuple[object, ...]
+    at: datetime
+    has_read_objects: bool
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -277,6 +287,7 @@ class Node(NodeWithHelper):
     uploads: set[str] = field(default_factory=set)
     """the paths of the files that it has received"""
     prepared_version: str = ""
+    passed_trial: PassedTrial | None = None
     fetched: set[Version] = field(default_factory=set)
     """versions whose packages were downloaded"""
     kept_kubelet: Version | None = None

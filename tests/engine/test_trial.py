@@ -1,12 +1,15 @@
 """`plan` starts the new programs on every node before anything changes."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
+from kubectl_upgrade.engine.run_state.run import Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import Version
+from kubectl_upgrade.operations.prepare import Preparation
 from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.simulation.faults import Fault
 from kubectl_upgrade.simulation.sample import sample
@@ -57,6 +60,21 @@ async def test_later_trials_get_the_proof_of_the_first():
     operator = Operator(sample(3, 1))
     await operator.apply(await operator.plan(options=OPTIONS))
     assert proofs(operator.model) == [False, True, True]
+
+
+@pytest.mark.repeated
+@pytest.mark.parametrize(("days", "edited", "repeats"), [(6, False, False), (8, False, True), (0, True, True)])
+async def test_apply_repeats_the_trial_of_prepare_only_if_that_is_old_or_a_setting_has_changed(days, edited, repeats):
+    operator = Operator(sample(1, 1))
+    plan = await operator.plan(options=OPTIONS)
+    await Preparation(world=operator.world(), plan=plan, watch=lambda _: None, stop=Stop()).prepare()
+    operator.model.epoch += timedelta(days=days)
+    if edited:
+        operator.model.nodes["cp1"].static_pods["kube-scheduler"].manifest_hash = f"sha256:{'0' * 64}"
+        plan = await operator.plan(options=OPTIONS)
+    await operator.apply(plan)
+    _, second = (record for record in operator.model.trace if record.action == "try-control-plane")
+    assert ("same settings" not in second.output, second.duration > 5) == (repeats, repeats)
 
 
 @pytest.mark.slow

@@ -108,7 +108,7 @@ class SimulatedNodes:
             if fence.run != PREPARE_RUN_ID:
                 node.fetched.clear()
                 node.uploads.clear()
-                node.fetched_updates = node.pod_baseline = None
+                node.fetched_updates = node.pod_baseline = node.passed_trial = None
             node.kept_kubelet, node.stepped_back = None, False
             node.kept_server = False
             node.boot_before = ""

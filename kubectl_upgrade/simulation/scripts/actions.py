@@ -7,6 +7,7 @@ changes what facts or other actions read needs a function, the model, and an ent
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import timedelta
 from functools import cache
 
 from kubectl_upgrade.facts.hosts import RECORDED
@@ -19,8 +20,9 @@ from kubectl_upgrade.simulation.cluster import ModelCluster
 from kubectl_upgrade.simulation.controllers.restarts import start_kubelet
 from kubectl_upgrade.simulation.faults import UnplannedError
 from kubectl_upgrade.simulation.helper import Unit
-from kubectl_upgrade.simulation.node import ActionRecord, Node
+from kubectl_upgrade.simulation.node import ActionRecord, Node, PassedTrial
 from kubectl_upgrade.simulation.releases import release, unknown_flags
+from kubectl_upgrade.simulation.resources import objects
 from kubectl_upgrade.simulation.scripts import (
     backups,
     containerd,
@@ -106,21 +108,44 @@ async def kubelet_via_own_apiserver(action: Action) -> None:
 
 
 async def try_control_plane(action: Action, version: str, *further: str) -> None:
-    """Run the new components alongside the old ones for a few seconds."""
+    """Run the new components alongside the old ones, unless the same settings have passed recently."""
     if action.node.why_no_trial:
         action.log(Tag.NOT_TRIED.line(action.node.why_no_trial))
         return
+    node, cluster = action.node, action.cluster
+    is_rollback = any(re.fullmatch(_BACKUP, word) for word in further)
     async with action.phase("try"):
-        reads = not any(re.fullmatch(_READ_ELSEWHERE, word) for word in further)
-        await (action.takes(8, 12) if reads else action.takes(5, 7))
-        if not any(re.fullmatch(f"{_BACKUP}|{_EMULATED}", word) for word in further):
+        now = cluster.epoch + timedelta(seconds=cluster.now)
+        settings, passed = _trial_settings(action, version, further), node.passed_trial
+        if passed and not is_rollback and passed.settings == settings and now - passed.at < _TRIAL_VALIDITY:
+            await action.takes(0.5, 1.5)
+            reads = passed.has_read_objects
+            result = [Tag.TRIED.line(f"the same settings passed on {passed.at:%Y-%m-%d at %H:%M} UTC")]
+        else:
+            reads = not any(re.fullmatch(_READ_ELSEWHERE, word) for word in further)
+            await (action.takes(8, 12) if reads else action.takes(5, 7))
+            node.passed_trial = PassedTrial(settings=settings, at=now, has_read_objects=reads)
+            etcd = "" if cluster.configuration.etcd == "external" else "etcd, "
+            result = [Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start")]
+            if reads and not is_rollback:
+                result.append(Tag.OBJECTS_READ.line("5a1e5a1e5a1e5a1e:1345:0:1114926135:10"))
+        if not is_rollback and not any(re.fullmatch(_EMULATED, word) for word in further):
             config_maps = reads and "add-ons=stay" not in further
             documents.report_control_plane(action, Version.parse(version), config_maps=config_maps)
-        action.node.prepared_version = version if PREPARE_RUN_ID.startswith(action.short_run_id) else ""
-        etcd = "" if action.cluster.configuration.etcd == "external" else "etcd, "
-        action.log(Tag.TRIED.line(f"{etcd}API server, controller manager and scheduler of {version} start"))
-        if reads and not any(re.fullmatch(_BACKUP, word) for word in further):
-            action.log(Tag.OBJECTS_READ.line("5a1e5a1e5a1e5a1e:1345:0:1114926135:10"))
+        node.prepared_version = version if PREPARE_RUN_ID.startswith(action.short_run_id) else ""
+        for line in result:
+            action.log(line)
+
+
+def _trial_settings(action: Action, version: str, further: Sequence[str]) -> tuple[object, ...]:
+    """What has to be the same for an earlier trial to count: its arguments, the manifests and kubeadm's ConfigMaps."""
+    return (
+        version,
+        [word for word in further if not re.fullmatch(f"keep-snapshot|{_READ_ELSEWHERE}", word)],
+        [pod.manifest_hash for pod in action.node.static_pods.values()],
+        action.node.patches_hash,
+        objects.config_maps(action.cluster.configuration),
+    )
 
 
 async def forecast_drains(action: Action, _version: str) -> None:
@@ -153,6 +178,7 @@ async def change_nothing(action: Action, *args: str) -> None:
 
 type Model = Callable[..., Awaitable[None]]
 
+_TRIAL_VALIDITY = timedelta(days=7)
 _ARGUMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._,:=+/-]{0,255}")
 _SPEED_UPS = r"apiserver-grace=([5-9]|[12][0-9])|nudge-kubelet=yes"
 _EMULATED = r"emulated=1\.[0-9]{1,4}"
