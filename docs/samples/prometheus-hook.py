@@ -3,6 +3,15 @@
 
 Install it as before-hop, before-drain, after-uncordon and after-hop. Its first call in a run records which alerts are
 already pending or firing. Every later call fails if another one is firing, or if Prometheus cannot be queried.
+It needs Python 3.9 or later, and reads these variables from the environment of `apply`:
+
+    PROMETHEUS_URL      Required. Do not use `kubectl port-forward`, because a drain can interrupt it.
+    PROMETHEUS_TOKEN    A bearer token, if Prometheus needs one.
+    IGNORED_ALERTS      Names of alerts, separated by spaces. The severities `info` and `none` are always ignored.
+    ALERT_WAIT_SECONDS  How long to wait for new alerts to resolve, or for Prometheus to return. The default is 300.
+
+The record is in ~/.local/state/upgrade-cp-alerts. A machine that takes the run over makes a new one at its first
+before-drain or before-hop. Until then, every firing alert stops the run.
 """
 
 import json
