@@ -43,10 +43,10 @@ def install(commit, directory):
     return environment / "bin/kubectl-upgrade_cp"
 
 
-def stop_after_the_control_plane(lab, commit, directory, *flags):
+def stop_after_the_control_plane(lab, commit, directory):
     """Returns the release's plan, the digest that it printed, and an operator with its state and today's code."""
     released = Operator(lab, directory / "state", program=install(commit, directory))
-    plan = released.plan(directory / "p.yaml", *flags)
+    plan = released.plan(directory / "p.yaml", *WAIVER)
     digest = re.search(r"sha256:[0-9a-f]{64}", released.run("show", str(plan)).stdout)[0]
     released.run("apply", str(plan), "--yes", "--pause-after", "first-control-plane", code=8)
     assert not_serving(lab, NEW) == ""
@@ -71,14 +71,14 @@ def roll_back(lab, operator, directory):
 
 
 def test_a_run_of_the_last_release_resumes_and_is_rolled_back(lab, tmp_path):
-    plan, digest, operator = stop_after_the_control_plane(lab, LAST_RELEASE, tmp_path, *WAIVER)
+    plan, digest, operator = stop_after_the_control_plane(lab, LAST_RELEASE, tmp_path)
     assert lines_with(operator.run("apply", str(plan), "--yes", "--digest", digest).stderr, "continuing run")
     assert_at(lab, NEW)
     roll_back(lab, operator, tmp_path)
 
 
 def test_an_older_run_is_aborted_and_rolled_back(lab, tmp_path):
-    plan, _, operator = stop_after_the_control_plane(lab, OLDER_RELEASE, tmp_path, *WAIVER[:2])
+    plan, _, operator = stop_after_the_control_plane(lab, OLDER_RELEASE, tmp_path)
     assert lines_with(operator.run("apply", str(plan), "--yes", code=3).stderr, "kubectl upgrade-cp abort")
     operator.run("abort", "--yes")
     roll_back(lab, operator, tmp_path)

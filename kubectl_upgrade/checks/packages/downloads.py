@@ -50,7 +50,8 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
         if not isinstance(host.packages, Packages) or host.packages.family not in FAMILIES or host.packages.trouble:
             continue  # os-supported reports it
         # workers skip most intermediate versions, so only the target is checked for them
-        for version in context.versions if node.control_plane else (context.target,):
+        versions = context.versions if node.control_plane else (context.target,)
+        for version in versions:
             if not _installed(host.packages, version):
                 for level, message, fix in _problems(host.offers, version, host.packages.family):
                     yield Finding(level, message, node.name, fix)
