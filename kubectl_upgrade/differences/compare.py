@@ -4,7 +4,6 @@ import base64
 import json
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -39,40 +38,6 @@ _IDENTITIES = (
 )
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
-    """The result of one trial on one node. It holds no secret."""
-
-    differences: dict[str, Lines] = field(default_factory=dict)
-    """document → its difference; empty if it stays the same"""
-    not_shown: dict[str, str] = field(default_factory=dict)
-    """document → why its difference is not known"""
-    identity: dict[str, str] = field(default_factory=dict)
-    """a name or an address of this node that occurs in the differences → its placeholder"""
-    skipped: str = ""
-    """why the trial was skipped"""
-
-    def as_event(self, step_id: str) -> journal_event.Differences:
-        """The journal's event for the trial with this ID."""
-        return journal_event.Differences(
-            step_id,
-            differences=self.differences,
-            not_shown=self.not_shown,
-            identity=self.identity,
-            skipped=self.skipped,
-        )
-
-    @staticmethod
-    def of(event: journal_event.Differences) -> Comparison:
-        """The reverse of `as_event`."""
-        return Comparison(
-            differences={name: tuple(lines) for name, lines in event.differences.items()},
-            not_shown=event.not_shown,
-            identity=event.identity,
-            skipped=event.skipped,
-        )
-
-
 class _Texts(NamedTuple):
     """A document before and after the trial."""
 
@@ -85,7 +50,7 @@ def shows_differences(step: Step) -> bool:
     return isinstance(step, TryKubelet) or (isinstance(step, TryControlPlane) and step.emulated == "none")
 
 
-def compare(output: str, version: Version, node: Machine) -> Comparison:
+def compare(step_id: str, output: str, version: Version, node: Machine) -> journal_event.Differences:
     """Compare the documents that a trial has reported. Whatever a node has sent, this raises no error."""
     lines = output.splitlines()
     sent = {(name, side): text for name, side, text, *_ in Tag.DOCUMENT.fields(lines)}
@@ -105,7 +70,8 @@ def compare(output: str, version: Version, node: Machine) -> Comparison:
                 why = "the node's report of it cannot be parsed"
         if why:
             not_shown[_display_name(name)] = visible(why)
-    return Comparison(
+    return journal_event.Differences(
+        step_id,
         differences=differences,
         not_shown=not_shown,
         identity=_identity(node, sent, "\n".join(line for hunks in differences.values() for line in hunks)),

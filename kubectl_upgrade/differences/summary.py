@@ -5,8 +5,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from kubectl_upgrade.differences.compare import CONFIG_MAP, Comparison, Lines, shows_differences
+from kubectl_upgrade.differences.compare import CONFIG_MAP, Lines, shows_differences
 from kubectl_upgrade.differences.kubelet import CONFIG
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.ids import StepId
 from kubectl_upgrade.planfile.plan import Hop, Plan, Stage
 from kubectl_upgrade.planfile.stages.targets import targets_of_hop
@@ -66,7 +67,9 @@ class Differences:
         return bool(self.changed or self.unchanged or self.omitted)
 
 
-def differences_of(plan: Plan, comparisons: Mapping[str, Comparison], *, before_run: bool) -> Differences:
+def differences_of(
+    plan: Plan, comparisons: Mapping[str, journal_event.Differences], *, before_run: bool
+) -> Differences:
     """Summarize the comparisons, which are given by step ID. `before_run`: they are those of `prepare`."""
     summary = Differences()
     for number, hop in enumerate(plan.hops):
@@ -89,9 +92,9 @@ class _OneHop:
     stages: list[tuple[Stage, tuple[Target, ...]]]
     before_run: bool
 
-    def add_to(self, summary: Differences, comparisons: Mapping[str, Comparison]) -> None:
+    def add_to(self, summary: Differences, comparisons: Mapping[str, journal_event.Differences]) -> None:
         version = str(self.hop.to)
-        documents: defaultdict[str, dict[str, Comparison]] = defaultdict(dict)
+        documents: defaultdict[str, dict[str, journal_event.Differences]] = defaultdict(dict)
         missing = defaultdict[tuple[str, str], list[str]](list, {gap: [] for gap in self._without_trial()})
         for step, step_id, why_absent in self._trials():
             comparison, node = comparisons.get(str(step_id)), step_id.target
@@ -152,7 +155,7 @@ def _subject(step: Step) -> str:
     return _KUBELETS if isinstance(step, TryKubelet) else _CONTROL_PLANES
 
 
-def _gaps(step: Step, comparison: Comparison) -> Iterator[tuple[str, str]]:
+def _gaps(step: Step, comparison: journal_event.Differences) -> Iterator[tuple[str, str]]:
     """What a trial that has passed does not show, and why."""
     yield from ((_KUBELETS if name == CONFIG else name, why) for name, why in comparison.not_shown.items())
     why = f"the trial was skipped: {comparison.skipped}" if comparison.skipped else _NOT_REPORTED
@@ -163,15 +166,16 @@ def _gaps(step: Step, comparison: Comparison) -> Iterator[tuple[str, str]]:
         yield _CONFIG_MAPS, why
 
 
-def _variants(version: str, name: str, nodes: Mapping[str, Comparison]) -> list[Document]:
+def _variants(version: str, name: str, nodes: Mapping[str, journal_event.Differences]) -> list[Document]:
     """The distinct differences of a document, the most common first. Placeholders appear only where they are needed."""
     is_config_map = name.startswith(CONFIG_MAP)
+    lines_on = {node: tuple(comparison.differences[name]) for node, comparison in nodes.items()}
     alike: defaultdict[Lines, list[str]] = defaultdict(list)
     for node in sorted(nodes, key=natural_sort_key):
-        alike[_anonymous(nodes[node].differences[name], {} if is_config_map else nodes[node].identity)].append(node)
+        alike[_anonymous(lines_on[node], {} if is_config_map else nodes[node].identity)].append(node)
     variants = []
     for anonymous, names in sorted(alike.items(), key=lambda item: -len(item[1])):
-        exact = {nodes[node].differences[name] for node in names}
+        exact = {lines_on[node] for node in names}
         lines = exact.pop() if len(exact) == 1 else anonymous
         on = () if is_config_map and len(alike) == 1 else tuple(names)
         variants.append(Document(version=version, name=name, nodes=on, lines=lines))

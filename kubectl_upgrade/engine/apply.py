@@ -204,7 +204,7 @@ async def _record_unmanaged_add_ons(run: Run, examined: Examined) -> None:
             lambda: read_unmanaged_add_ons(run.world.cluster, run.plan.containerd), PREFLIGHT_RETRY_SECONDS
         )
         add_ons = replace(add_ons, serving_certificates=examined.serving_certificates)
-        await run.history.record(add_ons.as_event())
+        await run.history.record(add_ons)
 
 
 async def _clean_up_unchanged(run: Run) -> None:

@@ -4,7 +4,7 @@ import asyncio
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
 from kubectl_upgrade.documents.guarded_yaml import all_documents, first_document, only_document
 from kubectl_upgrade.facts.forbidden import if_there
@@ -200,40 +200,7 @@ _STORAGE = re.compile(r"csi-node-driver-registrar[:@]")
 _CLOUD = re.compile(r"cloud-controller-manager|cloud-provider-|openstack-ccm")
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class UnmanagedAddOns:
-    """Software that an upgrade does not change, and certificates that it does not renew. Each is a line for the
-    summary: `calico/node:v3.29.1 (DaemonSet calico-system/calico-node)`.
-    """
-
-    network: tuple[str, ...] = ()
-    storage: tuple[str, ...] = ()
-    cloud: tuple[str, ...] = ()
-    runtimes: tuple[str, ...] = ()
-    """`containerd 2.1.5 (5 nodes)`"""
-    serving_certificates: tuple[str, ...] = ()
-    """when the first kubelet serving certificate that nothing renews expires"""
-    kubeone: bool = False
-    """KubeOne has deployed something here; only the JSON report shows it"""
-
-    def as_event(self) -> journal_event.Neighbours:
-        """The event that records them in the journal."""
-        return journal_event.Neighbours(**asdict(self))
-
-    @classmethod
-    def of(cls, event: journal_event.Neighbours) -> UnmanagedAddOns:
-        """The reverse of `as_event`."""
-        return cls(
-            network=tuple(event.network),
-            storage=tuple(event.storage),
-            cloud=tuple(event.cloud),
-            runtimes=tuple(event.runtimes),
-            serving_certificates=tuple(event.serving_certificates),
-            kubeone=event.kubeone,
-        )
-
-
-async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> UnmanagedAddOns:
+async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> journal_event.Neighbours:
     """The runtimes exclude `new_containerd`, the version that the run has installed.
 
     Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments.
@@ -247,7 +214,7 @@ async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> 
         for node in await read_nodes(cluster)
         if node.runtime and containerd_version(node.runtime) != new_containerd
     )
-    return UnmanagedAddOns(
+    return journal_event.Neighbours(
         runtimes=tuple(f"{runtime} ({several(count, 'node')})" for runtime, count in sorted(runtimes.items())),
         network=tuple(_describe(workloads, _NETWORK, "DaemonSet")),
         storage=tuple(str(workload) for workload in workloads if any(map(_STORAGE.search, workload.images))),

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import takewhile
 
-from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
+from kubectl_upgrade.differences.compare import compare, shows_differences
 from kubectl_upgrade.engine.handlers.forecast import Forecaster, drains_of
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.handlers.uploads import Uploader
@@ -32,6 +32,7 @@ from kubectl_upgrade.forecast.result import Forecast
 from kubectl_upgrade.model.errors import StoppedError, UpgradeError
 from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.plan.inventory import ControlPlane
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.tagged_lines import Tag, lines_with_tag
 from kubectl_upgrade.operations.standalone_actions import FENCE, OpenNode, open_node, release_node, require_no_run
 from kubectl_upgrade.planfile.ids import StepId
@@ -77,7 +78,7 @@ class Preparation:
     """results by node name"""
     forecasts: list[Forecast] = field(default_factory=list)
     """one for each step forecast-drains that ran; `plan` writes at most one into a hop"""
-    comparisons: dict[str, Comparison] = field(default_factory=dict)
+    comparisons: dict[str, journal_event.Differences] = field(default_factory=dict)
     """id of a trial that has passed → what the upgrade will change on its node"""
     read: ObjectsRead = field(default_factory=ObjectsRead)
     guard: LoadGuard = field(default_factory=LoadGuard)
@@ -185,7 +186,7 @@ class Preparation:
                     self.read.remember(planned.step, output)
                 node.tried += lines_with_tag(output.splitlines(), Tag.TRIED, Tag.NOT_TRIED)
                 if shows_differences(planned.step):
-                    self.comparisons[str(step_id)] = compare(output, hop.to, opened.machine)
+                    self.comparisons[str(step_id)] = compare(str(step_id), output, hop.to, opened.machine)
             self.watch(StepEnds(step_id, "done", clock.monotonic() - began))
 
     def _uploader(self, opened: OpenNode, hop: Hop, target: NodeTarget, step_id: StepId) -> Uploader:

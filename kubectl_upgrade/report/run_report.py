@@ -12,7 +12,6 @@ from kubectl_upgrade.engine.handlers.backups import kept_backups
 from kubectl_upgrade.engine.handlers.trials import recorded_comparisons
 from kubectl_upgrade.engine.run_state.history import JournalState
 from kubectl_upgrade.engine.run_state.measurements import Measured, Outage, Unmeasured
-from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.plan.inventory import ControlPlane
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.downtime import DownWorkload
@@ -154,7 +153,7 @@ class RunReport:
     """the losses that did not stop the run, and whatever it has not compared or tested"""
     backups: list[str] = field(default_factory=list)
     """lines that say where the backups are"""
-    neighbours: UnmanagedAddOns | None = None
+    neighbours: journal_event.Neighbours | None = None
     """the add-ons that plans do not upgrade; None if the run did not list them"""
 
     @property

@@ -1,10 +1,10 @@
 """What every report format says about a run: its headline, its audit record, its times, and what needs attention."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from kubectl_upgrade.decisions.unmanaged_components import unmanaged_components
-from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.downtime import DOWN
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.planfile.stages.targets import left_behind
@@ -68,7 +68,7 @@ def headline(report: RunReport) -> str:
     return f"The {what} has not finished"
 
 
-def other_add_ons(neighbours: UnmanagedAddOns) -> Iterator[tuple[str, tuple[str, ...]]]:
+def other_add_ons(neighbours: journal_event.Neighbours) -> Iterator[tuple[str, Sequence[str]]]:
     """The add-ons that the upgrade does not change, by kind. Kinds of which none was detected are left out."""
     kinds = {
         "container runtime": neighbours.runtimes,

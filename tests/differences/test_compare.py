@@ -6,9 +6,10 @@ from base64 import b64encode
 import pytest
 import yaml
 
-from kubectl_upgrade.differences.compare import Comparison, compare
+from kubectl_upgrade.differences.compare import compare
 from kubectl_upgrade.differences.diff import MAX_LINES, MAX_WIDTH
 from kubectl_upgrade.differences.kubelet import CONFIG, FLAGS, INSTANCE_CONFIG
+from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import Entry, encode_entry
 from kubectl_upgrade.model.run.tagged_lines import Tag
 from kubectl_upgrade.model.versions import Version
@@ -18,6 +19,7 @@ from tests.support import golden
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 SECRET = "hunter2hunter2"  # noqa: S105 - must not be shown
 CRIO, CONTAINERD = "unix:///var/run/crio/crio.sock", "unix:///var/run/containerd/containerd.sock"
+NOTHING = journal_event.Differences("trial", differences={}, not_shown={}, identity={}, skipped="")
 
 
 def document(name, side, text):
@@ -25,7 +27,7 @@ def document(name, side, text):
 
 
 def compared(*lines, version="v1.34.3"):
-    return compare("\n".join(lines), Version.parse(version), Machine("cp1", "192.0.2.1"))
+    return compare("trial", "\n".join(lines), Version.parse(version), Machine("cp1", "192.0.2.1"))
 
 
 def of_manifest(old, new):
@@ -100,7 +102,7 @@ def test_the_order_of_flags_matters_only_for_a_repeated_one():
     ],
 )
 def test_secrets_are_hidden(text):
-    found = json.dumps(encode_entry(Entry("", of_manifest(text, pod()).as_event("trial"))))
+    found = json.dumps(encode_entry(Entry("", of_manifest(text, pod()))))
     assert "***(old)" in found
     assert SECRET[1:] not in found
 
@@ -164,7 +166,7 @@ def test_a_config_map_is_compared_key_by_key():
 
 
 def test_a_deleted_config_map_is_left_out():
-    assert compared(*(document("configmaps/kube-proxy", side, "") for side in ("old", "new"))) == Comparison()
+    assert compared(*(document("configmaps/kube-proxy", side, "") for side in ("old", "new"))) == NOTHING
 
 
 def test_kubeadm_1_34_moves_the_endpoint_that_the_node_has():
@@ -226,4 +228,4 @@ def test_a_document_that_cannot_be_compared_affects_no_other(old):
 
 
 def test_only_known_documents_are_compared():
-    assert compared(document("/etc/shadow", "old", ""), document("/etc/shadow", "new", "a: 1")) == Comparison()
+    assert compared(document("/etc/shadow", "old", ""), document("/etc/shadow", "new", "a: 1")) == NOTHING

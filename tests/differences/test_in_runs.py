@@ -179,7 +179,7 @@ def comparisons(plan, step, documents):
     for node, texts in documents.items():
         lines = [Tag.DOCUMENT.line(f"{name} {b64encode(text.encode()).decode()}") for name, text in texts.items()]
         found[f"v1.35.4/{step.replace('/', f'/{node}/')}"] = compare(
-            "\n".join(lines), plan.cluster.to, Machine(node, "ssh")
+            step, "\n".join(lines), plan.cluster.to, Machine(node, "ssh")
         )
     return found
 

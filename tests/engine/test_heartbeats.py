@@ -69,5 +69,5 @@ async def test_a_role_that_may_not_list_leases_gets_a_warning():
     operator = small(workers=1)
     operator.model.denied.add("list leases")
     history = await operator.apply(await operator.plan(options=options()))
-    assert history.health.comparison["unread"] == []
+    assert not history.health.comparison["unread"]
     assert lines_with(notes(operator), "kube-node-lease", "upgrade-cp rbac")

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kubectl_upgrade.facts.add_ons import UnmanagedAddOns, read_unmanaged_add_ons
+from kubectl_upgrade.facts.add_ons import read_unmanaged_add_ons
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.journal_entry import events_of
 from kubectl_upgrade.simulation.resources import objects
@@ -11,7 +11,9 @@ from kubectl_upgrade.simulation.sample import sample
 from kubectl_upgrade.simulation.world import simulated_world
 
 
-async def _found(*workloads: tuple[str, str, str, str], labels: dict[str, str] | None = None) -> UnmanagedAddOns:
+async def _found(
+    *workloads: tuple[str, str, str, str], labels: dict[str, str] | None = None
+) -> journal_event.Neighbours:
     """What is found in a sample cluster with these workloads added."""
     model = sample(1, 1)
     for kind, space, name, image in workloads:
@@ -36,7 +38,7 @@ async def test_container_runtimes_are_counted() -> None:
 def test_a_journal_of_an_earlier_release_has_no_runtimes() -> None:
     stored = {"event": "neighbours", "subject": "", "network": ["a"], "storage": [], "cloud": [], "kubeone": False}
     [event] = events_of([stored], journal_event.Neighbours)
-    assert UnmanagedAddOns.of(event) == UnmanagedAddOns(network=("a",))
+    assert (event.network, event.runtimes) == (["a"], ())
 
 
 async def test_every_known_program_is_named_with_its_version() -> None:

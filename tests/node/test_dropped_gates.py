@@ -56,7 +56,7 @@ def test_the_new_kubelet_starts_only_without_the_gate(worker, objects, place):
     assert worker.act("keep-settings", *kept, f"drop={GONE}=true").code == 0
     tried = worker.act("try-kubelet", NEW, "none")
     assert Tag.TRIED.texts(tried.text.splitlines()), tried.text
-    shown = compare(tried.text, Version.parse(NEW), Machine("w1", "192.0.2.1")).differences
+    shown = compare("trial", tried.text, Version.parse(NEW), Machine("w1", "192.0.2.1")).differences
     signs = [line[0] for lines in shown.values() for line in lines if GONE in line]
     assert signs == ["-"], shown
     if place != "kubelet-config":

@@ -11,7 +11,7 @@ from kubectl_upgrade.text.formatting import duration, natural_sort_key, several,
 
 if TYPE_CHECKING:
     from kubectl_upgrade.engine.run_state.history import History
-    from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
+    from kubectl_upgrade.model.run import journal_event
     from kubectl_upgrade.planfile.plan import Plan
     from kubectl_upgrade.report.times import NodeTimes
 
@@ -130,7 +130,7 @@ def _finished_rollouts(plan: Plan, history: History) -> str:
     return f" and {part}{several(len(planned), 'group')} of Machines" if planned else ""
 
 
-def _not_touched(plan: Plan, neighbours: UnmanagedAddOns | None) -> Iterator[str]:
+def _not_touched(plan: Plan, neighbours: journal_event.Neighbours | None) -> Iterator[str]:
     from kubectl_upgrade.report.run_summary import NOT_UPGRADED, not_managed_by_kubeadm, other_add_ons
 
     for name, why in not_managed_by_kubeadm(plan):

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from itertools import product
 
-from kubectl_upgrade.differences.compare import Comparison, compare, shows_differences
+from kubectl_upgrade.differences.compare import compare, shows_differences
 from kubectl_upgrade.engine.handlers.read_once import ObjectsRead
 from kubectl_upgrade.engine.handlers.step_call import StepCall, action_runner, run_guarded
 from kubectl_upgrade.engine.remote.actions import newest_attempt, unit_stem
@@ -29,8 +29,7 @@ async def run_trial(call: StepCall[Trial]) -> None:
             output = await run_guarded(call, runner, read.with_proof(call.step, action))
             read.remember(call.step, output)
             if shows_differences(call.step):
-                comparison = compare(output, call.step.version, runner.machine)
-                await call.run.history.record(comparison.as_event(str(call.id)))
+                await call.run.history.record(compare(str(call.id), output, call.step.version, runner.machine))
             return output
 
         await call.step.run(step_context(call.run, call.target, call.id, act, call.recorded.append))
@@ -50,9 +49,9 @@ async def recover_differences(run: Run, hop: Hop, stage: Stage) -> None:
             last = newest_attempt(await probe_host(nodes, node, "run"), stem)
             if last and last.exit_code == 0:
                 output = (await nodes.wait(node, f"{stem}-{last.number}", 0)).output
-                await history.record(compare(output, hop.to, node).as_event(str(step_id)))
+                await history.record(compare(str(step_id), output, hop.to, node))
 
 
-def recorded_comparisons(entries: Iterable[Json]) -> dict[str, Comparison]:
+def recorded_comparisons(entries: Iterable[Json]) -> dict[str, journal_event.Differences]:
     """The last comparison of each trial in a journal, by step ID."""
-    return {event.subject: Comparison.of(event) for event in events_of(entries, journal_event.Differences)}
+    return {event.subject: event for event in events_of(entries, journal_event.Differences)}

@@ -72,7 +72,7 @@ class Examined:
     finished: tuple[str, ...]
     """finished targets (`hop/stage/target`), according to the nodes"""
     serving_certificates: tuple[str, ...] = ()
-    """as in UnmanagedAddOns"""
+    """as in the journal's event `Neighbours`"""
     pace: Pace
     versions: tuple[NodeVersions, ...]
     clocks_ahead: Mapping[str, float]

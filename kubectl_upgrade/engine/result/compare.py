@@ -1,7 +1,7 @@
 """Takes the snapshots before and after a run, and records their comparison as the run's result."""
 
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import replace
+from copy import replace
 
 from kubectl_upgrade.engine.baseline import baseline_store, snapshot_store
 from kubectl_upgrade.engine.result.changed_images import record_changed_images
@@ -53,10 +53,8 @@ async def record_comparison(
     stale = (f"Node {name}: its kubelet has not renewed its Lease, so its status may be stale" for name in silent)
     # the operator has accepted these, so they come last
     accepted = (*_ignored_kubelet_access(excuses), *_evicted_pods(excuses, result))
-    result = replace(
-        result, worse=(*result.worse, *_not_replaced(run, baseline, result), *accepted), unread=(*result.unread, *stale)
-    )
-    result = replace(result, left_down=down)
+    worse = (*result.worse, *_not_replaced(run, baseline, result), *accepted)
+    result = replace(result, worse=worse, left_down=down, unread=(*result.unread, *stale))
     stored = [excuse.as_stored() for excuse in sorted(excuses)]
     await run.history.record(
         journal_event.Health(workloads=result.compared, excuses=stored, comparison=result.as_stored())
@@ -68,7 +66,7 @@ def _not_replaced(run: Run, baseline: Baseline, result: Comparison) -> Iterator[
     named = {problem.subject for problem in (*result.worse, *result.starting)}
     for workload in sorted(run.health.readiness.down if run.health.readiness else ()):
         if workload not in baseline.entries and workload.kind not in OWNER_RESOURCES and str(workload) not in named:
-            yield Problem(*workload, "has not been seen Ready since its pod was evicted")
+            yield Problem(*workload, "has not been seen Ready since its pod was evicted", down=False)
 
 
 def _evicted_pods(excuses: Iterable[Excuse], result: Comparison) -> Iterator[Problem]:
@@ -98,4 +96,5 @@ async def ensure_comparison(run: Run) -> None:
 def _ignored_kubelet_access(excuses: Collection[Excuse]) -> Iterator[Problem]:
     """The problem for the run's result, if the operator has continued despite it. No snapshot of the API shows it."""
     if ignored_excuse(KUBELET_CONNECTION) in excuses:
-        yield Problem(*KUBELET_CONNECTION, "was broken when it was last tested, so `kubectl logs` and `exec` may fail")
+        problem = "was broken when it was last tested, so `kubectl logs` and `exec` may fail"
+        yield Problem(*KUBELET_CONNECTION, problem, down=False)

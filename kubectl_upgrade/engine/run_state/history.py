@@ -11,7 +11,6 @@ from sys import intern
 
 from kubectl_upgrade.engine.run_state.last_apply import LastApply, short_reason
 from kubectl_upgrade.engine.run_state.measurements import Measurements
-from kubectl_upgrade.facts.add_ons import UnmanagedAddOns
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.model.run.comparison import Comparison, Problem
 from kubectl_upgrade.model.run.downtime import Downtime
@@ -92,7 +91,7 @@ class JournalState:
     changed_pods: dict[str, dict[str, str]] = field(default_factory=dict)
     """target → what has happened to them"""
     availability: Measurements = field(default_factory=Measurements)
-    neighbours: UnmanagedAddOns | None = None
+    neighbours: journal_event.Neighbours | None = None
     """third-party add-ons, which the run does not upgrade; None if they could not be listed"""
     digest: str = ""
     """of the plan that the run started with"""
@@ -245,7 +244,7 @@ class JournalState:
             case journal_event.UnplannedWorkers():
                 self.unplanned = tuple(event.nodes)
             case journal_event.Neighbours():
-                self.neighbours = UnmanagedAddOns.of(event)
+                self.neighbours = event
 
     def _take_soak(self, soaked: journal_event.Soaked) -> None:
         """A soak without applications is reported like a step that has skipped its test."""

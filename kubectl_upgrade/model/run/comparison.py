@@ -1,19 +1,20 @@
-"""The result of a run: how the cluster at its end differs from the cluster before it."""
+"""The result of a run: how the cluster at its end differs from the cluster before it.
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+The names of the fields are stored in journals, and are keys of `report -o json`.
+"""
+
+from collections.abc import Mapping
+from typing import Any, cast
+
+import msgspec
 
 from kubectl_upgrade.text.formatting import some_of
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.model.run.journal_event import StoredComparison, StoredProblem
 
 ALL_HEALTHY = "All workloads are as healthy as before"
 _NAMED = 2
 
 
-@dataclass(frozen=True, slots=True)
-class Problem:
+class Problem(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     """What is wrong with one workload, Node, APIService or driver."""
 
     kind: str
@@ -21,7 +22,7 @@ class Problem:
     """`namespace/name` if it has a namespace"""
     problem: str
     """such as `has 1 of 4 pods Ready`"""
-    down: bool = False
+    down: bool
     """it should have pods, and none is Ready"""
     not_ready_nodes: tuple[str, ...] = ()
     """the Nodes that account for the whole problem. A summary names it only with them"""
@@ -30,23 +31,8 @@ class Problem:
     def subject(self) -> str:
         return f"{self.kind} {self.name}"
 
-    def as_stored(self) -> StoredProblem:
-        """The form in the journal and in `report -o json`."""
-        stored: StoredProblem = {"kind": self.kind, "name": self.name, "problem": self.problem, "down": self.down}
-        if self.not_ready_nodes:
-            stored["notReadyNodes"] = list(self.not_ready_nodes)
-        return stored
 
-    @classmethod
-    def of(cls, stored: StoredProblem) -> Problem:
-        """The reverse of `as_stored`."""
-        return cls(
-            stored["kind"], stored["name"], stored["problem"], stored["down"], tuple(stored.get("notReadyNodes", ()))
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
+class Comparison(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """It says nothing about causes. In each list, the worst comes first."""
 
     compared: int
@@ -83,32 +69,14 @@ class Comparison:
             return f"Nothing is worse than before {count}."
         return f"{ALL_HEALTHY} {count}."
 
-    def as_stored(self) -> StoredComparison:
+    def as_stored(self) -> Mapping[str, Any]:
         """The form in the journal and in `report -o json`."""
-        return {
-            "compared": self.compared,
-            "worse": [problem.as_stored() for problem in self.worse],
-            "leftDown": [problem.as_stored() for problem in self.left_down],
-            "stillUnhealthy": [problem.as_stored() for problem in self.still_unhealthy],
-            "unread": list(self.unread),
-            "recovered": [problem.as_stored() for problem in self.recovered],
-            "starting": [problem.as_stored() for problem in self.starting],
-            "oneOffFailures": [problem.as_stored() for problem in self.one_off_failures],
-        }
+        return cast("Mapping[str, Any]", msgspec.to_builtins(self))
 
     @classmethod
-    def of(cls, stored: StoredComparison) -> Comparison:
+    def of(cls, stored: Mapping[str, Any]) -> Comparison:
         """The reverse of `as_stored`."""
-        return cls(
-            compared=stored["compared"],
-            worse=tuple(map(Problem.of, stored["worse"])),
-            left_down=tuple(map(Problem.of, stored.get("leftDown", ()))),
-            still_unhealthy=tuple(map(Problem.of, stored["stillUnhealthy"])),
-            unread=tuple(stored["unread"]),
-            recovered=tuple(map(Problem.of, stored.get("recovered", ()))),
-            starting=tuple(map(Problem.of, stored.get("starting", ()))),
-            one_off_failures=tuple(map(Problem.of, stored.get("oneOffFailures", ()))),
-        )
+        return msgspec.convert(stored, cls)
 
 
 def _names(problems: tuple[Problem, ...]) -> str:

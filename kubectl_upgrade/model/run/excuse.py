@@ -1,11 +1,8 @@
 """An *excuse* explains why a failure does not count against a run, or says what the run has not compared."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from kubectl_upgrade.model.run.journal_event import StoredExcuse
 
 
 class Kind(StrEnum):
@@ -34,10 +31,10 @@ class Excuse:
     evidence: str
 
     @classmethod
-    def of(cls, stored: StoredExcuse) -> Excuse:
+    def of(cls, stored: Mapping[str, str]) -> Excuse:
         """From the form that the journal stores."""
         return cls(Kind(stored["kind"]), stored["subject"], stored["evidence"])
 
-    def as_stored(self) -> StoredExcuse:
+    def as_stored(self) -> Mapping[str, str]:
         """The form that the journal stores."""
         return {"kind": self.kind, "subject": self.subject, "evidence": self.evidence}

@@ -6,7 +6,7 @@ Names are stored, so they never change. A field's value must be JSON, so nested 
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import ClassVar, NotRequired, TypedDict, dataclass_transform
+from typing import Any, ClassVar, NotRequired, TypedDict, dataclass_transform
 
 # Metadata of a field. Without it, a field is stored under its own name unless it is None.
 OMIT_EMPTY = "omit-empty"
@@ -196,12 +196,16 @@ class StepUndone(JournalEvent):
 
 @_event("differences")
 class Differences(JournalEvent):
-    """The trial in the subject has rendered these redacted differences. `Comparison` describes the fields."""
+    """The result of one trial on one node. It holds no secret. The subject is the step's ID."""
 
     differences: Mapping[str, Sequence[str]]
+    """document → its difference; empty if it stays the same"""
     not_shown: dict[str, str] = field(metadata={STORED_AS: "notShown"})
+    """document → why its difference is not known"""
     identity: dict[str, str]
+    """a name or an address of this node that occurs in the differences → its placeholder"""
     skipped: str
+    """why the trial was skipped"""
 
 
 @_event("node-inspected")
@@ -225,37 +229,6 @@ class Baseline(JournalEvent):
     """as baseline_store.py encodes it"""
 
 
-class StoredExcuse(TypedDict):
-    """An `Excuse`."""
-
-    kind: str
-    subject: str
-    evidence: str
-
-
-class StoredProblem(TypedDict):
-    """A `Problem`."""
-
-    kind: str
-    name: str
-    problem: str
-    down: bool
-    notReadyNodes: NotRequired[list[str]]
-
-
-class StoredComparison(TypedDict):
-    """A `Comparison` of model/run/comparison.py."""
-
-    compared: int
-    worse: list[StoredProblem]
-    stillUnhealthy: list[StoredProblem]
-    unread: list[str]
-    leftDown: NotRequired[list[StoredProblem]]
-    recovered: NotRequired[list[StoredProblem]]
-    starting: NotRequired[list[StoredProblem]]
-    oneOffFailures: NotRequired[list[StoredProblem]]
-
-
 @_event("health")
 class Health(JournalEvent):
     """The result of the run for workloads, and the excuses that the health gate has used."""
@@ -263,9 +236,10 @@ class Health(JournalEvent):
     subject: str = ""
     workloads: int
     """how many were compared"""
-    excuses: Sequence[StoredExcuse] = ()
-    comparison: StoredComparison | None = None
-    """None if the run has recorded no comparison"""
+    excuses: Sequence[Mapping[str, str]] = ()
+    """each from `Excuse.as_stored`"""
+    comparison: Mapping[str, Any] | None = None
+    """from `Comparison.as_stored`; None if the run has recorded no comparison"""
 
 
 @_event("outages")
@@ -409,15 +383,20 @@ class Availability(JournalEvent):
 
 @_event("neighbours")
 class Neighbours(JournalEvent):
-    """The third-party add-ons, which the run does not upgrade. `UnmanagedAddOns` describes the fields."""
+    """Software that an upgrade does not change, and certificates that it does not renew. Each is a line for the
+    summary: `calico/node:v3.29.1 (DaemonSet calico-system/calico-node)`.
+    """
 
     subject: str = ""
     network: Sequence[str] = ()
     storage: Sequence[str] = ()
     cloud: Sequence[str] = ()
     runtimes: Sequence[str] = ()
+    """`containerd 2.1.5 (5 nodes)`"""
     serving_certificates: Sequence[str] = ()
-    kubeone: bool
+    """when the first kubelet serving certificate that nothing renews expires"""
+    kubeone: bool = False
+    """KubeOne has deployed something here; only the JSON report shows it"""
 
 
 @_event("restore-source")

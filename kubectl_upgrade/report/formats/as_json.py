@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator
+from dataclasses import asdict
 from datetime import datetime
 from itertools import islice
 from typing import Any
@@ -46,6 +47,8 @@ def _report_data(report: RunReport) -> dict[str, Any]:
         "etcd": [{"since": at, "healthy": count, "members": members} for at, count in parts.pop("etcd")],
     }
     parts["times"] = {name: _plain(times) | {"total": times.total} for name, times in report.times.items()}
+    if report.neighbours:
+        parts["neighbours"] = {key: value for key, value in asdict(report.neighbours).items() if key != "subject"}
     differences = parts.pop("differences")
     return {**first, **parts, "differences": differences}
 
