@@ -241,8 +241,8 @@ class CheckContext:
 def answering_nodes(facts: Facts) -> Iterator[tuple[NodeObject, HostFacts]]:
     """The nodes that were probed and responded. nodes-reachable reports the others."""
     for node in facts.nodes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and isinstance(host.host, Host):
+        host = facts.host_of(node.name)
+        if isinstance(host.host, Host):
             yield node, host
 
 

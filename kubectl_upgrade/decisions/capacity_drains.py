@@ -3,8 +3,8 @@ their kubelet keeps its minor version.
 """
 
 from kubectl_upgrade.decisions.reconfiguration import new_settings
-from kubectl_upgrade.model.cluster.nodes import NodeObject, needs_drain
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.cluster.nodes import needs_drain
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 from kubectl_upgrade.model.versions import Version
@@ -30,7 +30,9 @@ def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...
     are drained too, unless other workers were probed and no node loses capacity. Empty in `apply`, which does not read
     the settings of any node.
     """
-    asked = {node.name: settings for node in facts.linux if (settings := _settings(facts, node)) != NOT_ASKED}
+    # an unreachable node is treated as not probed, because the check nodes-reachable reports it
+    by_node = ((node.name, facts.host_of(node.name).kubelet_settings) for node in facts.linux)
+    asked = {name: settings for name, settings in by_node if settings != NOT_ASKED}
     if not asked:
         return {}
     unknown = {name: why for name, settings in asked.items() if (why := _why_unknown(settings))}
@@ -43,25 +45,18 @@ def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...
 def _not_probed(facts: Facts) -> dict[str, Unknown]:
     """Workers of Machines are in no plan."""
     in_place = (node for node in facts.workers if node.name not in facts.machines.owners)
-    return {node.name: _NOT_PROBED for node in in_place if _settings(facts, node) == NOT_ASKED}
+    return {node.name: _NOT_PROBED for node in in_place if facts.host_of(node.name).kubelet_settings == NOT_ASKED}
 
 
 def _known(facts: Facts) -> dict[str, tuple[str, ...]]:
     """Settings that a plan keeps as they are on the node do not count."""
     shrinking = {}
     for name, changes in new_settings(facts):
-        host = facts.hosts[name]
-        settings = host.kubelet_settings if isinstance(host, HostFacts) else host
+        settings = facts.host_of(name).kubelet_settings
         if isinstance(settings, KubeletSettings) and not isinstance(changes, Unknown):
             changed = {change.what.removeprefix("kubelet/") for change in changes}
             shrinking[name] = tuple(field for field in settings.shrinking if field in changed)
     return {name: fields for name, fields in shrinking.items() if fields}
-
-
-def _settings(facts: Facts, node: NodeObject) -> Maybe[KubeletSettings]:
-    """An unreachable node is treated as not probed, because the check nodes-reachable reports it."""
-    host = facts.hosts.get(node.name)
-    return host.kubelet_settings if isinstance(host, HostFacts) else NOT_ASKED
 
 
 def _why_unknown(settings: Maybe[KubeletSettings]) -> Unknown | None:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from kubectl_upgrade.model.cluster.nodes import NodeObject
-from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
+from kubectl_upgrade.model.facts import Facts, Kubeadm
 from kubectl_upgrade.model.host.configuration import Difference, KubeletSettings
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe, Unknown
 
@@ -55,8 +55,8 @@ def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
     """What kubeadm would change in its API objects, according to the first control plane that could report it."""
     differences: Maybe[tuple[Difference, ...]] = NOT_ASKED
     for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or host.kubeadm_objects == NOT_ASKED:
+        host = facts.host_of(node.name)
+        if host.kubeadm_objects == NOT_ASKED:
             continue
         differences = host.kubeadm_objects
         if not isinstance(differences, Unknown):
@@ -126,8 +126,8 @@ def missed_uploads(facts: Facts) -> set[str]:
 
 def _kubelet_settings(facts: Facts, nodes: Iterable[NodeObject]) -> Iterator[tuple[NodeObject, KubeletSettings]]:
     for node in nodes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and isinstance(host.kubelet_settings, KubeletSettings):
+        host = facts.host_of(node.name)
+        if isinstance(host.kubelet_settings, KubeletSettings):
             yield node, host.kubelet_settings
 
 

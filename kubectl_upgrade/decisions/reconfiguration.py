@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from ipaddress import ip_address
 
 from kubectl_upgrade.decisions.kept_settings import can_be_kept, changed_kubelets, changed_objects, is_somebodys
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.host.configuration import Difference, Rendered
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -21,8 +21,8 @@ def new_manifests(facts: Facts) -> Iterator[tuple[str, str, tuple[Difference, ..
 def rendered_control_planes(facts: Facts) -> Iterator[tuple[str, Rendered]]:
     """The control planes on which kubeadm could render the manifests of the running version."""
     for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and isinstance(host.rendered, Rendered) and host.rendered.comparable:
+        host = facts.host_of(node.name)
+        if isinstance(host.rendered, Rendered) and host.rendered.comparable:
             yield node.name, host.rendered
 
 
@@ -47,8 +47,7 @@ def new_names(facts: Facts) -> tuple[str, ...]:
     """Names that kubeadm-config requires, but that are missing from an API server's certificate."""
     lacking: dict[str, None] = {}
     for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        known = host.certificates if isinstance(host, HostFacts) else None
+        known = facts.host_of(node.name).certificates
         if not isinstance(known, Certificates):
             continue
         for certificate in known.certificates:

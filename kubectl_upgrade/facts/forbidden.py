@@ -1,4 +1,7 @@
-"""Turns a refused API request into Unknown, for reads that only checks need and that must not fail a command."""
+"""Turns failed API requests into values: Unknown if the request was refused, and None if the object is missing.
+
+Unknown is for reads that only checks need, and that must not fail a command.
+"""
 
 from collections.abc import Awaitable
 
@@ -24,7 +27,12 @@ async def unless_forbidden[T](answer: Awaitable[T], permission: str) -> Maybe[T]
 
 async def if_there[T](answer: Awaitable[T], permission: str) -> Maybe[T] | None:
     """Like `unless_forbidden`, but None if the object does not exist."""
+    return await unless_missing(unless_forbidden(answer, permission))
+
+
+async def unless_missing[T](answer: Awaitable[T]) -> T | None:
+    """The response; None if the object does not exist. All other errors are raised."""
     try:
-        return await unless_forbidden(answer, permission)
+        return await answer
     except NotFoundError:
         return None

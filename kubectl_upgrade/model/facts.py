@@ -126,6 +126,11 @@ class Facts:
         """The nodes that an upgrade may change, which excludes Windows nodes."""
         return tuple(node for node in self.nodes if not node.windows)
 
+    def host_of(self, name: str) -> HostFacts:
+        """What was read on this node. If it was not probed or has not responded, every part is NOT_ASKED."""
+        host = self.hosts.get(name)
+        return host if isinstance(host, HostFacts) else HostFacts()
+
     @property
     def known_hosts(self) -> dict[str, HostFacts]:
         """The nodes that were probed and have responded, by name."""
@@ -148,17 +153,13 @@ class Facts:
 
     def kubelet_on_disk(self, node: NodeObject) -> Version | None:
         """The installed kubelet version that a restart would start, if it differs from the running one."""
-        host = self.hosts.get(node.name)
-        kubeadm = host.kubeadm if isinstance(host, HostFacts) else None
+        kubeadm = self.host_of(node.name).kubeadm
         version = kubeadm.kubelet if isinstance(kubeadm, Kubeadm) else None
         return None if version == node.kubelet else version
 
     def programs(self, node: NodeObject) -> frozenset[Version]:
-        """The versions of kubeadm, kubelet and kubectl on the node's disk and in its package database. A stopped run
-        may have left them at different versions. Empty if the node did not report them.
-        """
-        host = self.hosts.get(node.name)
-        return host.programs if isinstance(host, HostFacts) else frozenset()
+        """See the property of the same name in HostFacts."""
+        return self.host_of(node.name).programs
 
     @property
     def etcd_member_count(self) -> int:
@@ -245,7 +246,9 @@ class HostFacts:
 
     @property
     def programs(self) -> frozenset[Version]:
-        """See the method of the same name in Facts."""
+        """The versions of kubeadm, kubelet and kubectl on the node's disk and in its package database. A stopped run
+        may have left them at different versions. Empty if the node did not report them.
+        """
         versions = {self.kubeadm.kubeadm, self.kubeadm.kubelet} if isinstance(self.kubeadm, Kubeadm) else set()
         installed = self.packages.installed if isinstance(self.packages, Packages) else {}
         versions |= {package_version(installed[name]) for name in KUBERNETES_PACKAGES if name in installed}

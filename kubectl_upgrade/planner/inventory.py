@@ -8,7 +8,7 @@ from kubectl_upgrade.decisions.virtual_ip import holders
 from kubectl_upgrade.model.cluster.machines import DeploymentObject
 from kubectl_upgrade.model.cluster.nodes import NodeObject, by_zone
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
+from kubectl_upgrade.model.facts import Facts, Kubeadm
 from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.plan.inventory import ComponentVersions, ControlPlane, Manifests, Pool, PoolNode
@@ -205,15 +205,15 @@ def component_version(facts: Facts, node: NodeObject, component: str) -> Version
 def _traits(facts: Facts, nodes: Sequence[NodeObject]) -> tuple[str, str] | None:
     """Package family and patches of the first node for which they are known."""
     for node in nodes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and isinstance(host.packages, Packages) and isinstance(host.kubeadm, Kubeadm):
+        host = facts.host_of(node.name)
+        if isinstance(host.packages, Packages) and isinstance(host.kubeadm, Kubeadm):
             return host.packages.family, host.kubeadm.patches
     return None
 
 
 def _admin_conf(facts: Facts, node: NodeObject) -> bool:
-    host = facts.hosts.get(node.name)
-    return isinstance(host, HostFacts) and isinstance(host.kubeadm, Kubeadm) and host.kubeadm.admin_conf
+    host = facts.host_of(node.name)
+    return isinstance(host.kubeadm, Kubeadm) and host.kubeadm.admin_conf
 
 
 def _known[T](node: NodeObject, what: str, value: T | Unknown) -> T:

@@ -7,13 +7,14 @@ from datetime import datetime
 from typing import Annotated
 
 from kubectl_upgrade.decisions.quorum import apiserver_problem, etcd_problem
+from kubectl_upgrade.facts.forbidden import unless_missing
 from kubectl_upgrade.facts.nodes import node_object, read_nodes_apart
 from kubectl_upgrade.facts.pods.read import read_static_pods
 from kubectl_upgrade.facts.probe_hosts import probe_host, probe_hosts
 from kubectl_upgrade.facts.raw_objects import condition_of
 from kubectl_upgrade.model.awaited import Awaited, PodSelector
 from kubectl_upgrade.model.cluster.apiserver import Apiserver
-from kubectl_upgrade.model.errors import NotFoundError, awaiting
+from kubectl_upgrade.model.errors import awaiting
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
 from kubectl_upgrade.model.host.system import System
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
@@ -186,19 +187,13 @@ class WaitAddOns(Step):
     timeout_seconds: Seconds = 600
 
     async def run(self, context: StepContext) -> None:
-        async def get(path: str) -> Json | None:
-            try:
-                return await context.cluster.get(path)
-            except NotFoundError:
-                return None
-
         unchanged = _Unchanged(context.clock)
 
         # kubeadm does not upgrade a kube-proxy that its configuration disables
         disabled = context.configuration.proxy_disabled
 
         async def proxy_missing() -> str | None:
-            proxy = None if disabled else await get(f"{_APPS}/daemonsets/kube-proxy")
+            proxy = None if disabled else await unless_missing(context.cluster.get(f"{_APPS}/daemonsets/kube-proxy"))
             lacking = self.proxy_missing(proxy, stuck=False) if proxy else None
             if proxy is None or lacking is None or unchanged.seconds(lacking) < _STILL_SECONDS:
                 return lacking
@@ -207,7 +202,7 @@ class WaitAddOns(Step):
             return self.proxy_missing(proxy, stuck=stuck)
 
         async def missing() -> str | None:
-            dns = await get(f"{_APPS}/deployments/coredns")
+            dns = await unless_missing(context.cluster.get(f"{_APPS}/deployments/coredns"))
             return await proxy_missing() or (dns and dns_missing(dns)) or None
 
         with awaiting(lambda: Awaited(selectors=_ADD_ON_PODS)):

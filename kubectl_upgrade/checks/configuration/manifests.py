@@ -32,8 +32,8 @@ def stray_manifests(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     """
     other_pods: dict[str, list[str]] = {}
     for node in facts.control_planes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or not isinstance(host.manifests, ManifestFiles):
+        host = facts.host_of(node.name)
+        if not isinstance(host.manifests, ManifestFiles):
             continue  # no plan can be made without the manifests anyway
         others = host.manifests.others
         refused = {} if _allowed(facts, host, context) else host.manifests.refers

@@ -29,8 +29,7 @@ def nodes_ready(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     for node in facts.linux:
         if node.ready or is_down(facts, node):
             continue
-        host = facts.hosts.get(node.name)
-        health = host.health if isinstance(host, HostFacts) else None
+        health = facts.host_of(node.name).health
         if isinstance(health, Health) and (cause := first_cause(node.name, health)):
             without = "" if node.control_plane else f". To plan without the node, add --exclude {node.name}"
             yield Finding(Level.BLOCKER, f"is not Ready: {cause.message}", node.name, cause.fix + without)

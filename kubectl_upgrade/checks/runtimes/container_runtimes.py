@@ -8,7 +8,6 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.facts import Facts, HostFacts, Kubeadm
 from kubectl_upgrade.model.host.configuration import KubeletSettings
 from kubectl_upgrade.model.host.containerd import SUGGESTED_PLAN, containerd_version, is_exact
-from kubectl_upgrade.model.unknown import Maybe
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.rules import rules_between, rules_for, rules_up_to
 from kubectl_upgrade.rules.rule_types import CriDockerdRule, RecommendedContainerd, Rules
@@ -44,18 +43,18 @@ def cri_socket(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             continue
         if context.rollback and node.control_plane:
             continue  # kubeadm does not run there
-        host = facts.hosts.get(node.name)
+        host = facts.host_of(node.name)
         if from_file and _has_file(node, host):
             continue
-        settings = host.kubelet_settings if isinstance(host, HostFacts) else None
+        settings = host.kubelet_settings
         yield from _wrong_socket(node, settings.runtime if isinstance(settings, KubeletSettings) else "", first)
 
 
-def _has_file(node: NodeObject, host: Maybe[HostFacts] | None) -> bool:
+def _has_file(node: NodeObject, host: HostFacts) -> bool:
     """Whether kubeadm finds the socket on the node itself. v1.34 writes this file when it joins or upgrades a node, and
     then ignores the annotation. It does so before the kubelet is replaced.
     """
-    if isinstance(host, HostFacts) and isinstance(host.kubeadm, Kubeadm):
+    if isinstance(host.kubeadm, Kubeadm):
         return host.kubeadm.instance_config
     return node.kubelet.minor >= _GATE_ON_SINCE
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.checks.base import CheckContext, Finding, Level
 from kubectl_upgrade.model.cluster.nodes import NodeObject
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -87,8 +87,8 @@ def in_config_maps(facts: Facts) -> Iterator[ComponentFlags]:
 def on_nodes(facts: Facts) -> Iterator[tuple[NodeObject, tuple[ComponentFlags, ...]]]:
     """The settings in the files of each node that has reported them."""
     for node in facts.nodes:
-        host = facts.hosts.get(node.name)
-        if isinstance(host, HostFacts) and not isinstance(host.flags, Unknown):
+        host = facts.host_of(node.name)
+        if not isinstance(host.flags, Unknown):
             yield node, host.flags
 
 

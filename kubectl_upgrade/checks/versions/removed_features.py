@@ -8,7 +8,7 @@ from kubectl_upgrade.checks.nodes.kubelets import next_setting
 from kubectl_upgrade.checks.versions.feature_gates import has_refused_gate
 from kubectl_upgrade.checks.versions.flag_sources import LOWEST_VERSION, Place, on_nodes, places_of
 from kubectl_upgrade.model.cluster.nodes import NodeObject
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.configuration import ComponentFlags
 from kubectl_upgrade.model.host.system import Host
 from kubectl_upgrade.model.names import MANIFESTS_FOLDER
@@ -139,8 +139,8 @@ def refused_flags(given: ComponentFlags, current: Version, target: Version) -> s
 def _unread(facts: Facts, context: CheckContext) -> Iterator[tuple[NodeObject, str]]:
     """Nodes whose flags could not be read, with the reason, if a rule applies to their kubelets."""
     for node in facts.nodes:
-        host = facts.hosts.get(node.name)
-        if not isinstance(host, HostFacts) or host.flags == NOT_ASKED:
+        host = facts.host_of(node.name)
+        if host.flags == NOT_ASKED:
             continue  # nodes-reachable reports it, or this node is not asked
         if isinstance(host.flags, Unknown) and rules_between(node.kubelet, context.target):
             yield node, host.flags.reason

@@ -8,7 +8,8 @@ import msgspec
 
 from kubectl_upgrade.engine.run_state.campaign_state import NAME
 from kubectl_upgrade.engine.run_state.lock import new_lease
-from kubectl_upgrade.model.errors import ConflictError, NotFoundError, PlanError
+from kubectl_upgrade.facts.forbidden import unless_missing
+from kubectl_upgrade.model.errors import ConflictError, PlanError
 from kubectl_upgrade.model.names import LOCK_COLLECTION, RESULTS_NAME, RESULTS_PATH
 from kubectl_upgrade.world import Cluster, Json
 
@@ -43,7 +44,7 @@ class Result:
 
 async def read_result(cluster: Cluster, campaign: str, plan: str) -> Result | None:
     """The result of this plan in this campaign, or in the latest campaign that ran it if `campaign` is empty."""
-    results = _parse(await _read(cluster))
+    results = _parse(await unless_missing(cluster.get(RESULTS_PATH)))
     return next(
         (result for result in reversed(results) if result.plan == plan and campaign in {result.campaign, ""}), None
     )
@@ -67,7 +68,7 @@ async def _update(cluster: Cluster, change: Callable[[list[Result]], list[Result
 
 
 async def _try_update(cluster: Cluster, change: Callable[[list[Result]], list[Result]]) -> None:
-    lease = await _read(cluster)
+    lease = await unless_missing(cluster.get(RESULTS_PATH))
     results = _parse(lease)
     changed = change(results)
     if changed == results:
@@ -78,13 +79,6 @@ async def _try_update(cluster: Cluster, change: Callable[[list[Result]], list[Re
     else:
         preconditions = {key: lease["metadata"][key] for key in ("uid", "resourceVersion")}
         await cluster.patch(RESULTS_PATH, {"metadata": {**preconditions, "annotations": annotations}})
-
-
-async def _read(cluster: Cluster) -> Json | None:
-    try:
-        return await cluster.get(RESULTS_PATH)
-    except NotFoundError:
-        return None
 
 
 def _parse(lease: Json | None) -> list[Result]:

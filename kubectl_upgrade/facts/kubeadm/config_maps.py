@@ -10,11 +10,10 @@ from typing import Any
 from kubectl_upgrade.decisions.kept_settings import WORKLOADS
 from kubectl_upgrade.documents.guarded_yaml import only_document
 from kubectl_upgrade.facts.add_ons import corefile_settings
-from kubectl_upgrade.facts.forbidden import if_there
+from kubectl_upgrade.facts.forbidden import if_there, unless_missing
 from kubectl_upgrade.facts.kubeadm.cluster_configuration import emulation
 from kubectl_upgrade.facts.kubeadm.kubelet_config import has_value
 from kubectl_upgrade.model.cluster.kubeadm_config import EMULATED_VERSION, emulated_value
-from kubectl_upgrade.model.errors import NotFoundError
 from kubectl_upgrade.model.host.configuration import Settings
 from kubectl_upgrade.model.plan.inventory import ReplacedObjects
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -72,15 +71,9 @@ async def read_config_maps(cluster: Cluster) -> dict[str, Maybe[Settings]]:
 async def read_replaced_objects(cluster: Cluster) -> ReplacedObjects:
     """Hash what restore-objects replaces. Labels and replicas do not count, as controllers change them."""
 
-    async def object_at(path: str) -> Json | None:
-        """None only if the object does not exist: an object that could not be read must not be replaced."""
-        try:
-            return await cluster.get(path)
-        except NotFoundError:
-            return None
-
     async def hash_of(*paths: str) -> str | None:
-        objects = await asyncio.gather(*(object_at(path) for path in paths))
+        # other errors are raised: an object that could not be read must not be replaced
+        objects = await asyncio.gather(*(unless_missing(cluster.get(path)) for path in paths))
         if not any(objects):
             return None
         parts = [obj and (obj.get("data") or obj["spec"]["template"]["spec"]) for obj in objects]

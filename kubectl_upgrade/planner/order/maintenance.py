@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from kubectl_upgrade.model.cluster.endpoint import host_and_port
 from kubectl_upgrade.model.errors import PreflightError
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.plan.inventory import ControlPlane, Pool
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
@@ -44,7 +44,7 @@ def workers_with_etcd(facts: Facts) -> frozenset[str]:
     """Workers that run an etcd member as a service. A large cluster's workers are only sampled, so those that an API
     server names as an etcd endpoint count, too.
     """
-    hosts = {name: host for name, host in facts.hosts.items() if isinstance(host, HostFacts)}
+    hosts = facts.known_hosts
     with_etcd = {
         name for name, host in hosts.items() if not isinstance(host.etcd_services, Unknown) and host.etcd_services
     }

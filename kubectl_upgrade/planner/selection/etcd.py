@@ -1,7 +1,7 @@
 """Chooses a newer patch release of the running etcd, which members get first if they are too old for the upgrade."""
 
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
-from kubectl_upgrade.model.facts import Facts, HostFacts
+from kubectl_upgrade.model.facts import Facts
 from kubectl_upgrade.model.host.packages import ImageSeen, UnavailableImage
 from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -116,8 +116,8 @@ def _unfinished_upgrade(facts: Facts, minor: str) -> str:
 
 def _may_pull(facts: Facts, node: str, tag: str) -> bool:
     """The node has looked for the image, and its container runtime may have a mirror or a login that it cannot see."""
-    host = facts.hosts.get(node)
-    if not isinstance(host, HostFacts) or isinstance(host.images, Unknown):
+    host = facts.host_of(node)
+    if isinstance(host.images, Unknown):
         return False
     seen = host.images.get(f"{etcd_repository(facts.kubeadm_config)}:{tag}")
     return seen is not None and seen.state not in {"absent", "unauthorized"}

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 from kubectl_upgrade.facts.admission.dry_runs import outcome_of
+from kubectl_upgrade.facts.forbidden import unless_missing
 from kubectl_upgrade.facts.machines.objects import is_paused, rolled_out_by, rollout_patch, spec_version
 from kubectl_upgrade.facts.raw_objects import annotations_of
 from kubectl_upgrade.model.errors import ApiError, NotFoundError, StepError
@@ -43,10 +44,7 @@ def get_command(entry: MachineDeployment | ClusterTopology) -> str:
 
 async def read(context: StepContext) -> Json | None:
     """Read the object; None when it is gone. Raises StepError when it was replaced since the plan was made."""
-    try:
-        return await _read(context)
-    except NotFoundError:
-        return None
+    return await unless_missing(_read(context))
 
 
 async def change(context: StepContext, decide: Callable[[Json], Json | None]) -> bool:
