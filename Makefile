@@ -55,9 +55,7 @@ test-faults: dev  ## The second part of test-slow: hundreds of simulated crashes
 generate: schema docs examples  ## Regenerate the schemas, the reference pages and the example plans
 
 schema: dev  ## Regenerate schemas/ from the types
-	$(BIN)/python -m kubectl_upgrade.planfile.schema
-	$(BIN)/python -m kubectl_upgrade.repair.plans.schema
-	$(BIN)/python -m kubectl_upgrade.cli.policy.schema
+	$(BIN)/python -m tools.schemas
 
 docs: dev  ## Regenerate the reference pages in docs/ from the code
 	$(BIN)/python -m tools.checks_page

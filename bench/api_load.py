@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 
 from bench.figures import print_figure
 from kubectl_upgrade.cli.main import collect_garbage_less_often
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Event, StageBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.versions import RequestedVersion

@@ -11,7 +11,8 @@ from heapq import heapreplace
 
 from bench.figures import MIB, print_figure
 from kubectl_upgrade.cli.main import collect_garbage_less_often
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Event, StageBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop

@@ -41,7 +41,7 @@ def main() -> None:
         directory, keep = Path(name), Path(name, "node", f"keep-{_FENCE.run}")
         *files, large = (_create(directory, f"file{number}", size) for number, size in enumerate((*_SIZES, _LARGE)))
         os.sync()
-        nodes = SshNodes(Ssh(SshOptions(config=sshd.config, folder=sshd.sockets)), Bundle.ours(), str(keep.parent))
+        nodes = SshNodes(Ssh(SshOptions(config=sshd.config)), Bundle.ours(), str(keep.parent))
 
         def upload(*chosen: DownloadedFile) -> None:
             for file in chosen:

@@ -11,7 +11,8 @@ from random import Random
 from shutil import copytree
 
 from kubectl_upgrade.cli.main import collect_garbage_less_often
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.model.versions import RequestedVersion

@@ -21,11 +21,9 @@ _FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")
 async def main(config: Path, base: Path, addresses: list[str]) -> None:
     """Install the scripts, set the fence and run the steps on all machines at once, as `apply` does."""
     actions = {f"{name}.sh": text.format(file='"$UPGRADE_CP_KEEP/file"') for name, text in STEPS.items()}
-    with TemporaryDirectory() as stubs, TemporaryDirectory() as sockets:
+    with TemporaryDirectory() as stubs:
         bundle = stubbed(Path(stubs), actions)
-        nodes = SshNodes(
-            Ssh(SshOptions(config=config, connect_timeout_seconds=60, folder=Path(sockets) / "s")), bundle, str(base)
-        )
+        nodes = SshNodes(Ssh(SshOptions(config=config, connect_timeout_seconds=60)), bundle, str(base))
         try:
             await asyncio.gather(*(_one(nodes, Machine(f"n{n}", address)) for n, address in enumerate(addresses)))
         finally:

@@ -20,7 +20,7 @@ from kubectl_upgrade.engine.gates.windows import require_window_for_new_run
 from kubectl_upgrade.engine.loop.hops import run_stages
 from kubectl_upgrade.engine.loop.offline import finish_in_flight
 from kubectl_upgrade.engine.preflight.examine import Examined, examine
-from kubectl_upgrade.engine.ready_plan import ReadyPlan, preflight, require_not_ended_elsewhere
+from kubectl_upgrade.engine.ready_plan import ReadyPlan, require_not_ended_elsewhere
 from kubectl_upgrade.engine.remote.failure_causes import explain_failed_wait
 from kubectl_upgrade.engine.remote.fences import fence_control_planes, fence_workers_missing_from_journal
 from kubectl_upgrade.engine.result.availability import measure_availability
@@ -46,8 +46,6 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.model.run import journal_event
 from kubectl_upgrade.planfile.plan import digest
 from kubectl_upgrade.world import Journal, World
-
-__all__ = ["execute", "preflight"]
 
 
 async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -> History:

@@ -32,7 +32,7 @@ from kubectl_upgrade.model.host.system import Boot, Host, Reboot, System
 from kubectl_upgrade.model.host.try_pod import PodTest
 from kubectl_upgrade.model.names import KUBERNETES_PACKAGES, MANIFESTS_FOLDER
 from kubectl_upgrade.model.plan.inventory import ReplacedObjects
-from kubectl_upgrade.model.run.node_records import Backup, LastOutput, RepairCopy, RunRecord, SavedConfigMaps
+from kubectl_upgrade.model.run.node_records import Backup, RepairCopy, RunRecord, SavedConfigMaps
 from kubectl_upgrade.model.unknown import NOT_ASKED, Maybe
 from kubectl_upgrade.model.versions import Version, image_version, package_version
 
@@ -205,7 +205,8 @@ class HostFacts:
     external_etcd: Maybe[tuple[EtcdEndpoint, ...]] = NOT_ASKED
     etcd_services: Maybe[tuple[EtcdService, ...]] = NOT_ASKED
     connection_hold: Maybe[ConnectionHold] = NOT_ASKED
-    last_output: Maybe[LastOutput] = NOT_ASKED
+    last_output: Maybe[tuple[str, ...]] = NOT_ASKED
+    """the last lines that the newest action printed"""
     certificates: Maybe[Certificates] = NOT_ASKED
     identity: Maybe[Identity] = NOT_ASKED
     health: Maybe[Health] = NOT_ASKED

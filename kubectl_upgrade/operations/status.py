@@ -23,7 +23,7 @@ from kubectl_upgrade.model.cluster.nodes import NodeObject
 from kubectl_upgrade.model.errors import AccessError, ApiError
 from kubectl_upgrade.model.facts import HostFacts, StaticPod
 from kubectl_upgrade.model.names import CORDON_ANNOTATION, NAMESPACE, REPAIR_RUN_SUFFIX, RUN_LABEL
-from kubectl_upgrade.model.run.node_records import LastOutput, RunRecord, UnitRecord
+from kubectl_upgrade.model.run.node_records import RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Maybe, Unknown
 from kubectl_upgrade.model.versions import image_version
 from kubectl_upgrade.operations.down_now import DownNow, DownWorkloads
@@ -299,7 +299,7 @@ def _node(name: str, host: Maybe[HostFacts], node: NodeObject | None, step: str)
         action=" ".join(unit.action) if unit is not None else "",
         state=_state(unit) if unit is not None else "",
         since=datetime.fromtimestamp(unit.started, UTC).isoformat(timespec="seconds") if unit is not None else "",
-        output=output.lines if isinstance(output, LastOutput) else (),
+        output=() if isinstance(output, Unknown) else output,
         doing=_doing(step, answers=not isinstance(record, Unknown)),
     )
 

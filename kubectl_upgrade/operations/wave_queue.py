@@ -4,8 +4,8 @@ from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
-from kubectl_upgrade.operations.wave_state import ClusterState
 
 # These runs may have left a node drained, so they continue even after too many failures. An outage may be over.
 _URGENT = ("running", "failed", "outage")

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kubectl_upgrade.engine.campaigns.campaign import ClusterState, State, read_campaign_state
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState, read_campaign_state
 from kubectl_upgrade.engine.preflight.examine import require_planned_cluster
 from kubectl_upgrade.engine.remote.fences import available_run_records
 from kubectl_upgrade.engine.run_state import lock
@@ -17,8 +17,6 @@ from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.stages.targets import left_behind, rolled_out
 from kubectl_upgrade.steps.targets import machine
 from kubectl_upgrade.world import World
-
-__all__ = ["ClusterState", "State", "cluster_state"]
 
 
 async def cluster_state(world: World, plan: Plan, campaign: str = "") -> ClusterState:

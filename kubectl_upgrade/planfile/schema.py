@@ -1,8 +1,6 @@
 """The JSON Schema of plan files, for editors and other tools. `make schema` writes it to schemas/."""
 
-import json
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 from jsonschema import Draft202012Validator
@@ -15,9 +13,6 @@ from kubectl_upgrade.planfile.findings import PreflightFinding
 from kubectl_upgrade.planfile.plan import Plan, PlannedStep, PreflightEntry, StepEntry
 from kubectl_upgrade.planfile.read import checked_plan, document_of, refuse
 from kubectl_upgrade.steps import STEPS
-
-# exists in the repository only
-PUBLISHED = Path(__file__).parents[2] / "schemas/plan.v2.schema.json"
 
 
 def schema() -> Schema:
@@ -34,11 +29,6 @@ def document_schema(definitions: Definitions, kind: type, title: str) -> Schema:
         **root,
         "$defs": dict(sorted(definitions.known.items())),
     }
-
-
-def schema_text() -> str:
-    """The text of the published file in schemas/."""
-    return json.dumps(schema(), indent=2, ensure_ascii=False) + "\n"
 
 
 def validate(data: bytes, name: str) -> Plan:
@@ -72,7 +62,3 @@ class _PlanDefinitions(Definitions):
         needed = {"required": ["with"]} if any(part.required for part in fields_of(step)) else {}
         chosen = {"properties": {"do": {"const": name}}, "required": ["do"]}
         return {"if": chosen, "then": {"properties": {"with": self.reference(step)}, **needed}}
-
-
-if __name__ == "__main__":
-    PUBLISHED.write_text(schema_text())

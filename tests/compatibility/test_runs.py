@@ -10,11 +10,12 @@ from typer.testing import CliRunner
 
 from kubectl_upgrade import full_version
 from kubectl_upgrade.cli.app import app
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
 from kubectl_upgrade.engine.baseline.baseline_store import read_lease
 from kubectl_upgrade.engine.campaigns.campaign import read_campaign_state
 from kubectl_upgrade.engine.campaigns.campaign_results import read_result
 from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.lock import holder
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop

@@ -8,7 +8,8 @@ from random import Random
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Limits, Stop
 from kubectl_upgrade.model.errors import StepError, UpgradeError

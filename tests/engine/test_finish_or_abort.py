@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Note, StageBegins, StepBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import AccessError, PlanError, StepError, StoppedError, UsageError

@@ -4,8 +4,9 @@ scripted.
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
 from kubectl_upgrade.engine.handlers.forecast import require_safe_drains
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Note
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.forecast.drains import Drains, DrainStage, evaluate_drains

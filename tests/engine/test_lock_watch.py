@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
 from kubectl_upgrade.engine.preflight.lock_watch import LockWatch
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.simulation.sample import sample
 from tests.support.operator import Operator

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import StepBegins
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.planner.options import Options

@@ -4,7 +4,8 @@ import re
 
 import pytest
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model.errors import NodeUnreachableError, PlanError, StepError
 from kubectl_upgrade.model.names import RUN_LABEL

@@ -13,7 +13,7 @@ from kubectl_upgrade.model.facts import Components, Kubeadm, ManifestFiles, Stat
 from kubectl_upgrade.model.host.certificates import Certificates
 from kubectl_upgrade.model.host.packages import Packages
 from kubectl_upgrade.model.host.system import Host
-from kubectl_upgrade.model.run.node_records import LastOutput, RunRecord, UnitRecord
+from kubectl_upgrade.model.run.node_records import RunRecord, UnitRecord
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.model.versions import Version
 from tests.node.manifests import manifest
@@ -44,7 +44,6 @@ def test_the_host_fact_prefers_an_ed25519_key(bare: Machine) -> None:
     assert bare.must("ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub").split()[1] == ed25519.host_key
     assert rsa.host_key != ed25519.host_key
     assert ed25519.hostname == bare.must("uname -n").strip()
-    assert ed25519.boot_id == bare.must("cat /proc/sys/kernel/random/boot_id").strip()
 
 
 def test_a_host_without_an_ssh_key_is_known(bare: Machine) -> None:
@@ -375,17 +374,16 @@ def _unit(name: str, state: Literal["running", "exited", "interrupted"], code: i
 
 
 def test_the_end_of_the_last_output_is_read(bare: Machine) -> None:
-    assert bare.fact("last-output") == LastOutput(unit="", lines=())
+    assert bare.fact("last-output") == ()
     for number, unit in enumerate(("u-b-1", "u-a-1")):
         bare.write(f"/var/lib/upgrade-cp/units/{unit}/start", f"boot-id x\nstarted {1700000000 + number}\n")
     bare.write("/var/lib/upgrade-cp/units/u-a-1/output", "".join(f"line {n}\n" for n in range(30)) + "\x1b[31mred\n")
     found = bare.fact("last-output")
-    assert isinstance(found, LastOutput)
-    assert found.unit == "u-a-1"
-    assert found.lines[0] == "line 11"
-    assert len(found.lines) == 20
-    assert "\x1b" not in found.lines[-1]
-    assert "red" in found.lines[-1]
+    assert isinstance(found, tuple)
+    assert found[0] == "line 11"
+    assert len(found) == 20
+    assert "\x1b" not in found[-1]
+    assert "red" in found[-1]
 
 
 def test_evidence_is_collected_on_a_broken_node(bare: Machine) -> None:

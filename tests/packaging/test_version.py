@@ -17,7 +17,8 @@ from packaging.version import Version
 from kubectl_upgrade import __version__, full_version
 from kubectl_upgrade.cli.views.run_report import Form, format_report
 from kubectl_upgrade.commit import UNKNOWN, find_commit
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.planfile.write import write
 from kubectl_upgrade.simulation.sample import sample

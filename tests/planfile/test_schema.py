@@ -13,9 +13,10 @@ from jsonschema import Draft202012Validator
 from kubectl_upgrade.documents.codec import decoder, encode
 from kubectl_upgrade.documents.problem import Problem
 from kubectl_upgrade.planfile.plan import Plan
-from kubectl_upgrade.planfile.schema import PUBLISHED, schema, schema_text
+from kubectl_upgrade.planfile.schema import schema
 from kubectl_upgrade.steps import STEPS
 from tests.support import golden
+from tools import schemas
 
 WRONG_VALUES = [
     "",
@@ -50,8 +51,9 @@ def sound(three: str) -> Any:
     return yaml.safe_load(three)
 
 
-def test_published_schema_is_current() -> None:
-    assert PUBLISHED.read_text() == schema_text(), "run: make schema"
+@pytest.mark.parametrize("file", schemas.PUBLISHED, ids=lambda file: file.name)
+def test_published_schema_is_current(file) -> None:
+    assert file.read_text() == schemas.text_of(file), "run: make schema"
 
 
 def test_every_step_is_in_the_schema() -> None:

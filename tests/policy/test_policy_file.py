@@ -239,10 +239,6 @@ def test_a_reason_may_have_several_lines():
     assert policy_choices(text).options.waivers[0].reason == "see a=b and c@until=d"
 
 
-def test_the_published_schema_is_current():
-    assert schema.PUBLISHED.read_text() == schema.schema_text(), "run make schema"
-
-
 @pytest.mark.slow
 def test_the_schema_accepts_what_plan_accepts():
     """An editor keeps a date as a string."""

@@ -11,7 +11,6 @@ from kubectl_upgrade.cli.app import app
 from kubectl_upgrade.model.errors import PlanError, UsageError
 from kubectl_upgrade.repair.diagnosis.findings import Check
 from kubectl_upgrade.repair.plans.plan_file import load_any, write_repair
-from kubectl_upgrade.repair.plans.schema import PUBLISHED, schema_text
 from kubectl_upgrade.repair.plans.steps import STEPS
 from kubectl_upgrade.review.repair_review import repair_review
 from tests.repair.model import BACKUP, START, Cluster
@@ -28,10 +27,9 @@ def run(*words):
     return done.stdout
 
 
-async def test_the_example_and_the_schema_are_current():
+async def test_the_example_is_current():
     site = Site(Cluster().change("cp1", damage="header").change("cp3", up=False))
     golden.check_file(EXAMPLE, write_repair(await site.plan(excluded={"cp3"}, waivers=WAIVERS)))
-    assert PUBLISHED.read_text() == schema_text(), "run: make schema"
 
 
 async def test_the_review_states_the_age_and_the_loss():

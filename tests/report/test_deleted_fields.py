@@ -19,11 +19,11 @@ from kubectl_upgrade.documents.yaml import read_yaml
 from kubectl_upgrade.model.errors import PlanError
 from kubectl_upgrade.planfile.edits.trailer import trailer_lines
 from kubectl_upgrade.planfile.read import load_checked, load_unchecked
-from kubectl_upgrade.planfile.schema import PUBLISHED
 from kubectl_upgrade.review.plan_warnings import warnings_of
 from tests.support.plan_edits import PLANS, RiskyEdit
+from tools.schemas import PLAN_SCHEMA
 
-KINDS = json.loads(PUBLISHED.read_text())["$defs"]
+KINDS = json.loads(PLAN_SCHEMA.read_text())["$defs"]
 STEP_KINDS = {
     case["if"]["properties"]["do"]["const"]: case["then"]["properties"]["with"]
     for case in KINDS["PlannedStep"]["allOf"]

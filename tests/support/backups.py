@@ -3,7 +3,8 @@
 from hashlib import sha256
 from pathlib import Path
 
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Event
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop

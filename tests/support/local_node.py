@@ -56,6 +56,7 @@ class Sshd:
     known_hosts: Path
     log: Path
     sockets: Path
+    """a directory whose path is short enough for sockets"""
     machine: Machine
 
 
@@ -89,7 +90,7 @@ def running_sshd(folder, settings=""):
         while "Server listening" not in (log.read_text() if log.exists() else ""):
             assert server.poll() is None, log.read_text()
         try:
-            yield Sshd(port, config, known_hosts, log, Path(short) / "s", Machine("cp1", "127.0.0.1"))
+            yield Sshd(port, config, known_hosts, log, Path(short), Machine("cp1", "127.0.0.1"))
         finally:
             server.terminate()
 

@@ -11,8 +11,9 @@ import pytest
 
 from kubectl_upgrade.advice.apply_command import ApplyCommand
 from kubectl_upgrade.cli.applying.new_plan_advice import with_plan_command
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
 from kubectl_upgrade.engine.cleanup.abort import abort
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.events import Event, Note, StageBegins, StepBegins, StepEnds
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.engine.run_state.lock import Holder, hash_nonce, holder

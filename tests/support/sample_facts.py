@@ -102,7 +102,6 @@ def _host(  # noqa: PLR0913, PLR0917 - each describes the node
         member=f"{number + 1:x}",
         version="3.6.5",
         leader="1",
-        raft_index=100,
         raft_applied_index=100,
         learner=False,
         db_size=1,
@@ -114,7 +113,6 @@ def _host(  # noqa: PLR0913, PLR0917 - each describes the node
     facts = HostFacts(
         host=Host(
             hostname=name,
-            boot_id="b",
             os_id="debian",
             os_version="12",
             cgroup="v1" if cgroup == "v1" else "v2",

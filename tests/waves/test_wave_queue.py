@@ -2,9 +2,9 @@
 
 from datetime import UTC, datetime
 
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply
-from kubectl_upgrade.operations.wave_state import ClusterState
 
 STATES = {
     "closed": ClusterState(state="waiting", campaign="c", opens=datetime(2027, 1, 1, tzinfo=UTC)),

@@ -26,9 +26,13 @@ UNIT = "upgrade-cp-01234567-0123456789ab-1"
 NEXT = "upgrade-cp-01234567-0123456789ab-2"
 
 
+def new_ssh(sshd: Sshd) -> Ssh:
+    return Ssh(SshOptions(config=sshd.config, connect_timeout_seconds=3))
+
+
 @asynccontextmanager
-async def connected(sshd: Sshd, local_node: LocalNode | None = None) -> AsyncIterator[SshNodes]:
-    ssh = Ssh(SshOptions(config=sshd.config, connect_timeout_seconds=3, folder=sshd.sockets))
+async def connected(sshd: Sshd, local_node: LocalNode | None = None, ssh: Ssh | None = None) -> AsyncIterator[SshNodes]:
+    ssh = ssh or new_ssh(sshd)
     nodes = (
         SshNodes(ssh, Bundle.ours()) if local_node is None else SshNodes(ssh, local_node.bundle, str(local_node.base))
     )
@@ -38,9 +42,9 @@ async def connected(sshd: Sshd, local_node: LocalNode | None = None) -> AsyncIte
         await nodes.close()
 
 
-def ssh_clients(sshd: Sshd) -> list[int]:
+def ssh_clients(ssh: Ssh) -> list[int]:
     # a master's process is named `ssh: SOCKET [mux]`; a client has the path of its configuration
-    found = subprocess.run(["pgrep", "-f", f"{sshd.config}|{sshd.sockets}/"], capture_output=True, check=False)
+    found = subprocess.run(["pgrep", "-f", f"{ssh.directory}/"], capture_output=True, check=False)
     return [int(pid) for pid in found.stdout.split()]
 
 
@@ -52,7 +56,7 @@ async def test_a_probe_returns_every_fact_and_leaves_nothing(sshd: Sshd) -> None
     async with connected(sshd) as nodes:
         facts = await nodes.probe(sshd.machine, ["host", "run"])
         assert facts["host"].exit_code == 0
-        assert "\nboot-id " in facts["host"].text
+        assert "\nos-id " in facts["host"].text
         assert facts["run"].exit_code == 0
 
 
@@ -94,13 +98,14 @@ async def test_output_of_a_running_action_ends_at_a_line(sshd: Sshd, local_node:
 
 
 async def test_an_action_survives_the_end_of_our_ssh(sshd: Sshd, local_node: LocalNode) -> None:
-    async with connected(sshd, local_node) as nodes:
+    ssh = new_ssh(sshd)
+    async with connected(sshd, local_node, ssh) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
         await nodes.start(sshd.machine, FENCE, UNIT, "slow", [])
         waiting = asyncio.create_task(nodes.wait(sshd.machine, UNIT, 30))
         await asyncio.sleep(0.5)
-        for pid in ssh_clients(sshd):  # the waiting client, and the master that holds the connection
+        for pid in ssh_clients(ssh):  # the waiting client, and the master that holds the connection
             os.kill(pid, signal.SIGKILL)
         with pytest.raises(NodeUnreachableError):
             await waiting
@@ -115,7 +120,8 @@ async def test_an_action_survives_the_end_of_our_ssh(sshd: Sshd, local_node: Loc
 
 
 async def test_an_action_survives_closing_the_connection(sshd: Sshd, local_node: LocalNode) -> None:
-    async with connected(sshd, local_node) as nodes:
+    ssh = new_ssh(sshd)
+    async with connected(sshd, local_node, ssh) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
         await nodes.start(sshd.machine, FENCE, UNIT, "slow", [])
@@ -126,7 +132,7 @@ async def test_an_action_survives_closing_the_connection(sshd: Sshd, local_node:
         with pytest.raises(NodeUnreachableError):
             await waiting
         assert time.monotonic() - began < 25, "it waited for the call to end"
-    assert ssh_clients(sshd) == []
+    assert ssh_clients(ssh) == []
     async with connected(sshd, local_node) as nodes:
         assert (await nodes.wait(sshd.machine, UNIT, 0)).state == "running"
         let_action_end(local_node)
@@ -249,7 +255,8 @@ async def test_a_connection_lost_during_a_download_is_an_error(
 ) -> None:
     target = tmp_path / "etcd.db.partial"
 
-    async with connected(sshd, local_node) as nodes:
+    ssh = new_ssh(sshd)
+    async with connected(sshd, local_node, ssh) as nodes:
         await nodes.install(sshd.machine)
         await nodes.raise_fence(sshd.machine, FENCE)
         local_node.save("etcd.db", b"")
@@ -259,7 +266,7 @@ async def test_a_connection_lost_during_a_download_is_an_error(
         while not target.exists() or target.stat().st_size < 1_000_000:
             await asyncio.sleep(0.02)
             assert not fetching.done()
-        for pid in ssh_clients(sshd):
+        for pid in ssh_clients(ssh):
             os.kill(pid, signal.SIGKILL)
         with pytest.raises(NodeUnreachableError):
             await fetching
@@ -319,7 +326,7 @@ async def test_a_bundle_installed_by_an_administrator_is_used_and_kept(sshd: Ssh
         ["dash"], input=lasting.installation(str(local_node.base), persistent=True), check=True, capture_output=True
     )
 
-    ssh = Ssh(SshOptions(config=sshd.config, folder=sshd.sockets))
+    ssh = Ssh(SshOptions(config=sshd.config))
     nodes = SshNodes(ssh, lasting, str(local_node.base), installed=True)
     await nodes.install(sshd.machine)
     found = await nodes.probe(sshd.machine, asked)

@@ -37,7 +37,7 @@ async def test_no_argument_reaches_a_node_but_a_plain_word(sshd: Sshd, local_nod
     canary = tmp_path / "canary"
     fence = Fence(RUN, 1, OWNER)
 
-    nodes = SshNodes(Ssh(SshOptions(config=sshd.config, folder=sshd.sockets)), local_node.bundle, str(local_node.base))
+    nodes = SshNodes(Ssh(SshOptions(config=sshd.config)), local_node.bundle, str(local_node.base))
     await nodes.install(sshd.machine)
     await nodes.raise_fence(sshd.machine, fence)
     sent = 0

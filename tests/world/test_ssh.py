@@ -5,14 +5,12 @@ import shutil
 import socket
 import tempfile
 import time
-from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import pytest
 
-from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError, UsageError
+from kubectl_upgrade.model.errors import AccessError, NodeUnreachableError
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.ssh.client import Ssh
 from kubectl_upgrade.world.ssh.options import SshOptions
@@ -219,29 +217,11 @@ async def test_one_connection_serves_many_calls_at_once(sshd: Sshd) -> None:
     assert sshd.log.read_text().count("Accepted publickey") == 1
 
 
-@pytest.fixture
-def short() -> Iterator[Path]:
-    """Make a folder whose path is short enough for a socket."""
-    with TemporaryDirectory() as folder:
-        yield Path(folder)
-
-
-async def test_the_folder_for_sockets_is_private_and_removed(sshd: Sshd, short: Path) -> None:
-    folder = short / "s"
-
-    ssh = Ssh(SshOptions(config=sshd.config, folder=folder))
+async def test_the_folder_for_sockets_is_private_and_removed(sshd: Sshd) -> None:
+    ssh = Ssh(SshOptions(config=sshd.config))
+    folder = ssh.directory
     await ssh.call(sshd.machine, "looking", [], b"true", 20)
     assert folder.stat().st_mode & 0o777 == 0o700
     assert sorted(entry.is_socket() for entry in folder.iterdir()) == [False, True]  # its configuration, the master
     await ssh.close()
     assert not folder.exists()
-
-
-def test_a_folder_too_deep_for_a_socket_is_refused() -> None:
-    with pytest.raises(UsageError, match="too long"):
-        SshOptions(folder=Path("/" + "a" * 60))
-
-
-def test_an_existing_folder_is_refused(short: Path) -> None:
-    with pytest.raises(UsageError, match="File exists"):
-        Ssh(SshOptions(folder=short))

@@ -25,7 +25,7 @@ from tests.support.local_node import Sshd, Stub
 @asynccontextmanager
 async def session(sshd: Sshd) -> AsyncIterator[Callable[..., Awaitable[bytes]]]:
     """Runs programs on the node. Returns what they print."""
-    ssh = Ssh(SshOptions(config=sshd.config, folder=sshd.sockets))
+    ssh = Ssh(SshOptions(config=sshd.config))
 
     async def run(program: bytes, limit: float = 20) -> bytes:
         return (await ssh.call(sshd.machine, "looking", [], program, limit)).stdout
@@ -167,11 +167,11 @@ async def test_no_more_ssh_clients_than_allowed(sshd: Sshd) -> None:
 
     def too_many() -> str:
         # a master's process has another name
-        argv = ["pgrep", "--count", "--full", f"ssh .*-F {sshd.sockets}/config "]
+        argv = ["pgrep", "--count", "--full", f"ssh .*-F {ssh.directory}/config "]
         count = int(subprocess.run(argv, capture_output=True, check=False).stdout)
         return "" if 0 < count <= 2 else f"{count} run"
 
-    ssh = Ssh(SshOptions(config=sshd.config, folder=sshd.sockets, connections=2))
+    ssh = Ssh(SshOptions(config=sshd.config, connections=2))
     for number in range(5):
         await ssh.call(Machine(f"cp{number}", sshd.machine.address), "looking", [], b"true", 20)
     await asyncio.to_thread(until, "two clients are left", 10, too_many)

@@ -108,7 +108,7 @@ def test_a_socks_proxy_opened_by_ssh_is_used(api: Api, options: KubernetesOption
     with closing(socket.socket()) as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
-    control = sshd.sockets.with_name("c")
+    control = sshd.sockets / "c"
     argv = ["ssh", "-F", str(sshd.config), "-f", "-N", "-M", "-S", str(control), "-o", "ExitOnForwardFailure=yes"]
     with (tmp_path / "ssh").open("w") as output:  # a pipe would stay open as long as the program runs
         subprocess.run([*argv, "-D", str(port), "127.0.0.1"], check=True, stderr=output, timeout=30)

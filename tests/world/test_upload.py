@@ -19,7 +19,7 @@ FENCE = Fence("0123456789abcdef" * 2, 1, "0123456789abcdef")
 async def test_a_node_keeps_only_a_listed_and_unchanged_file_from_the_holder_of_its_fence(sshd, local_node, tmp_path):
     content, source, keep = os.urandom(3 << 20), tmp_path / "source", local_node.base / f"keep-{FENCE.run}"
     listed = DownloadedFile(path="deb/v1.35/kubelet.deb", size=len(content), sha256=sha256(content).hexdigest())
-    nodes = SshNodes(Ssh(SshOptions(config=sshd.config, folder=sshd.sockets)), local_node.bundle, str(local_node.base))
+    nodes = SshNodes(Ssh(SshOptions(config=sshd.config)), local_node.bundle, str(local_node.base))
 
     async def upload(data=content, file=listed, fence=FENCE):
         source.write_bytes(data)

@@ -22,8 +22,8 @@ from kubectl_upgrade.model.run.downtime import DISK_PRESSURE, DOWN
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave
+    from kubectl_upgrade.engine.campaigns.campaign import ClusterState
     from kubectl_upgrade.engine.run_state.history import History
-    from kubectl_upgrade.operations.wave_state import ClusterState
     from kubectl_upgrade.planfile.plan import Plan
 
 LIMIT_SECONDS = 60

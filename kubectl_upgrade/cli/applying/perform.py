@@ -31,7 +31,8 @@ async def perform(
     shown: Sequence[CheckResult] = (),
 ) -> History:
     """Check the cluster, ask for confirmation, and run the plan. The findings in `shown` are not printed again."""
-    from kubectl_upgrade.engine.apply import execute, preflight
+    from kubectl_upgrade.engine.apply import execute
+    from kubectl_upgrade.engine.ready_plan import preflight
 
     ready = await preflight(world, plan, take_over, apply_options.campaign, apply_options.command)
     try:

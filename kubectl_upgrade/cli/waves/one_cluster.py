@@ -9,7 +9,7 @@ from kubectl_upgrade.cli.connecting.connection import Connection
 from kubectl_upgrade.cli.terminal.output import notify, print_error
 from kubectl_upgrade.cli.terminal.suggested import complete_commands
 from kubectl_upgrade.cli.waves.directory import Member
-from kubectl_upgrade.engine.campaigns.campaign import read_campaign_state
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState, State, read_campaign_state
 from kubectl_upgrade.engine.run_state.history import History
 from kubectl_upgrade.model.errors import (
     AccessError,
@@ -22,7 +22,6 @@ from kubectl_upgrade.model.errors import (
     UpgradeError,
     WindowClosedError,
 )
-from kubectl_upgrade.operations.wave_state import ClusterState, State
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import World
 

@@ -27,6 +27,7 @@ from kubectl_upgrade.cli.waves.one_cluster import Work, run_cluster, unless_in_c
 from kubectl_upgrade.cli.waves.runner import Runner, write_line
 from kubectl_upgrade.cli.waves.survey import survey
 from kubectl_upgrade.cli.waves.table import totals, wave_data, wave_table
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.model.errors import (
     OutageError,
@@ -38,7 +39,6 @@ from kubectl_upgrade.model.errors import (
     UsageError,
 )
 from kubectl_upgrade.operations.wave_queue import WaveQueue, needs_apply, needs_prepare
-from kubectl_upgrade.operations.wave_state import ClusterState
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.review.plan_warnings.risks import risks
 from kubectl_upgrade.text.formatting import several, some_of

@@ -14,8 +14,8 @@ from kubectl_upgrade.cli.terminal.silence import LONGEST_SECONDS
 from kubectl_upgrade.cli.waves.children import STOP_SIGNALS, Children, Exit, Line
 from kubectl_upgrade.cli.waves.counter import quiet_seconds
 from kubectl_upgrade.cli.waves.directory import Member, Wave
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.operations.wave_queue import WaveQueue
-from kubectl_upgrade.operations.wave_state import ClusterState
 from kubectl_upgrade.text.formatting import several, some_of
 
 # how long a signal may go unnoticed

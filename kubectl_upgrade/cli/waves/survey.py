@@ -12,8 +12,9 @@ from kubectl_upgrade.cli.terminal.password_prompt import is_prompting
 from kubectl_upgrade.cli.terminal.silence import PROGRESS_SECONDS
 from kubectl_upgrade.cli.waves.counter import TERMINAL_SECONDS
 from kubectl_upgrade.cli.waves.directory import Member, Wave
+from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.model.errors import UpgradeError
-from kubectl_upgrade.operations.wave_state import ClusterState, cluster_state
+from kubectl_upgrade.operations.wave_state import cluster_state
 from kubectl_upgrade.text.formatting import some_of
 from kubectl_upgrade.world.api.kubeconfig import files_read_once
 

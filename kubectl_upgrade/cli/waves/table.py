@@ -12,7 +12,7 @@ from kubectl_upgrade.text.redaction import redacted
 
 if TYPE_CHECKING:
     from kubectl_upgrade.cli.waves.directory import Wave
-    from kubectl_upgrade.operations.wave_state import ClusterState
+    from kubectl_upgrade.engine.campaigns.campaign import ClusterState
     from kubectl_upgrade.world import Json
 
 _LONGEST_DETAILS = 200

@@ -30,7 +30,6 @@ def etcd(lines: Lines) -> Etcd:
         member=_id(status["header"]["member_id"]),
         version=str(status["version"]),
         leader=_id(status.get("leader", 0)),
-        raft_index=_number(status, "raftIndex"),
         raft_applied_index=_number(status, "raftAppliedIndex"),
         learner=bool(status.get("isLearner")),
         db_size=_number(status, "dbSize"),

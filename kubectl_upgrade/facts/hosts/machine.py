@@ -25,7 +25,6 @@ def host(lines: Lines) -> Host:
     """A node's hostname, operating system, cgroup version and ssh host key."""
     return Host(
         hostname=lines.one("hostname"),
-        boot_id=lines.one("boot-id"),
         os_id=lines.one("os-id"),
         os_version=lines.one("os-version"),
         cgroup=lines.one_of("cgroup", "v1", "v2"),

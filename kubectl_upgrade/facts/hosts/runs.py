@@ -16,7 +16,6 @@ from kubectl_upgrade.model.names import PREPARE_RUN_ID
 from kubectl_upgrade.model.plan.types import VERSION
 from kubectl_upgrade.model.run.node_records import (
     Backup,
-    LastOutput,
     RepairCopy,
     RunRecord,
     SavedConfigMaps,
@@ -71,10 +70,9 @@ def _unit(line: str) -> UnitRecord:
 
 
 @parser
-def last_output(lines: Lines) -> LastOutput:
+def last_output(lines: Lines) -> tuple[str, ...]:
     """The end of what the newest action on a node printed."""
-    unit = next(iter(lines.all("unit")), "")
-    return LastOutput(unit=unit, lines=tuple(visible(line) for line in lines.all("line")))
+    return tuple(visible(line) for line in lines.all("line"))
 
 
 def evidence(output: FactOutput) -> str | Unknown:

@@ -25,7 +25,6 @@ class Etcd:
     """etcd's version: 3.6.5"""
     leader: str
     """id of the leader that it follows, `0` for none"""
-    raft_index: int
     raft_applied_index: int
     learner: bool
     db_size: int

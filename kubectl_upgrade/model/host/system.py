@@ -30,7 +30,6 @@ class Host:
     """Operating system and ssh host key of a node (host.sh)."""
 
     hostname: str
-    boot_id: str
     os_id: str
     os_version: str
     cgroup: Literal["v1", "v2"]

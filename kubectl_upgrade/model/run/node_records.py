@@ -44,15 +44,6 @@ NOTHING_RAN = RunRecord(run="", epoch=0, owner="", units=())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class LastOutput:
-    """The last lines that the newest action on a node printed (last-output.sh)."""
-
-    unit: str
-    """empty when no action ever ran"""
-    lines: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class SavedConfigMaps:
     """kubeadm's ConfigMaps and manifests in a backup (saved-config-maps.sh)."""
 

@@ -1,4 +1,4 @@
-# This machine's hostname, boot ID, operating system, cgroup version and ssh host key.
+# This machine's hostname, operating system, cgroup version and ssh host key.
 
 include common
 
@@ -28,9 +28,7 @@ for file in /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*_key.pub; do
 done
 # the node on which the client runs needs no sshd, and neither does one behind Teleport
 key=$(ssh-keygen -l -f "$file" 2>/dev/null </dev/null | cut -d ' ' -f 2 | grep .) || key=none
-boot_id=$(cat /proc/sys/kernel/random/boot_id) || exit 1
 echo "hostname $(uname -n)"
-echo "boot-id $boot_id"
 echo "os-id $(os_release ID)"
 echo "os-version $(os_release VERSION_ID)"
 if [ "$(stat -f -c %T /sys/fs/cgroup)" = cgroup2fs ]; then echo "cgroup v2"; else cgroup_v1; fi

@@ -1,7 +1,5 @@
 """The JSON Schema of repair plans. `make schema` writes it to schemas/."""
 
-import json
-
 from jsonschema import Draft202012Validator
 
 from kubectl_upgrade.documents.problem import Problem
@@ -12,17 +10,10 @@ from kubectl_upgrade.planfile.read import document_of, refuse
 from kubectl_upgrade.repair.plans.plan import RepairPlan
 from kubectl_upgrade.repair.plans.plan_file import is_repair, repair_plan
 
-PUBLISHED = upgrade_schema.PUBLISHED.with_name("repair.v1.schema.json")
-
 
 def schema() -> Schema:
     """It cannot express the order of the stages, which `validate` checks."""
     return upgrade_schema.document_schema(Definitions(), RepairPlan, "Repair plan of kubectl upgrade-cp")
-
-
-def schema_text() -> str:
-    """The text of the published file."""
-    return json.dumps(schema(), indent=2, ensure_ascii=False) + "\n"
 
 
 def validate_any(data: bytes, name: str) -> Plan | RepairPlan:
@@ -34,7 +25,3 @@ def validate_any(data: bytes, name: str) -> Plan | RepairPlan:
     errors = Draft202012Validator(schema()).iter_errors(document.data)
     refuse([Problem(tuple(error.absolute_path), error.message) for error in errors], document, name)
     return plan
-
-
-if __name__ == "__main__":
-    PUBLISHED.write_text(schema_text())

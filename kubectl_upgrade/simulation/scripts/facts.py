@@ -55,7 +55,6 @@ def _accepts(fact: str, count: int) -> bool:
 def _host(_: ModelCluster, node: Node) -> list[str]:
     return [
         f"hostname {node.name}",
-        f"boot-id {node.boot_id}",
         "os-id debian",
         "os-version 12",
         f"cgroup {node.cgroup}",
@@ -210,7 +209,7 @@ def _last_output(_: ModelCluster, node: Node) -> list[str]:
     if not node.units:
         return []
     newest = max(node.units.values(), key=lambda unit: unit.started)
-    return [f"unit {newest.name}", *(f"line {line}" for line in _printed(newest)[-20:])]
+    return [f"line {line}" for line in _printed(newest)[-20:]]
 
 
 def _evidence(_: ModelCluster, node: Node) -> list[str]:

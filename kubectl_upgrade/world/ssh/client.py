@@ -52,8 +52,8 @@ class Ssh:
         self._destination = options.destination_of
         self._sudo = Sudo(password, probes=options.become == "sudo")
         program = _program()
-        self._directory = socket_directory(options.folder)
-        arguments = options.arguments(self._directory)
+        self.directory = socket_directory()
+        arguments = options.arguments(self.directory)
         self._ssh = _command(program, arguments)
         self._this_machine = ThisMachine(arguments)
         self._pool = ThreadPoolExecutor(options.connections, "ssh", initializer=_block_signals)
@@ -175,7 +175,7 @@ class Ssh:
             end()
         await asyncio.to_thread(self._pool.shutdown, cancel_futures=True)
         self._idle.shrink(0)
-        shutil.rmtree(self._directory, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def _ask_session(
         self, machine: Machine, use: Callable[[Session], Answer], password: bytes, destination: str

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Literal
 
 from kubectl_upgrade.documents.limits import read_limited
-from kubectl_upgrade.model.errors import AccessError, UsageError
+from kubectl_upgrade.model.errors import AccessError
 from kubectl_upgrade.world import Machine
 from kubectl_upgrade.world.login import kept_host_keys
 from kubectl_upgrade.world.login.destination import HOST, destination_of
@@ -40,15 +40,6 @@ class SshOptions:
     connect_timeout_seconds: int = 10
     connections: int = 32
     """the maximum number of concurrent ssh clients, across all nodes"""
-    folder: Path | None = None
-    """a new directory for the masters' sockets; None for a temporary one"""
-
-    def __post_init__(self) -> None:
-        if self.folder is not None and not _fits(self.folder):
-            raise UsageError(
-                f"the path {self.folder} is too long for ssh's sockets",
-                f"use one of at most {_LONGEST_DIRECTORY} bytes",
-            )
 
     def destination_of(self, machine: Machine) -> str:
         """The name or address that ssh connects to. NodeUnreachableError if it is neither."""
@@ -125,23 +116,11 @@ def _login_settings(config: Path, host: str) -> frozenset[str]:
     return frozenset(f"{key} {settings[key]}" for key in _LOGIN_KEYWORDS if settings.get(key, host) != host)
 
 
-def socket_directory(wanted: Path | None) -> Path:
-    """Create a directory for sockets that only this user can access."""
-    if wanted is None:
-        parents = [Path(tempfile.gettempdir()), Path("/tmp")]  # noqa: S108 - mkdtemp creates a private directory there
-        parent = next((parent for parent in parents if _fits(parent / "upgrade-cp-01234567")), parents[0])
-        return Path(tempfile.mkdtemp(prefix="upgrade-cp-", dir=parent))
-    try:
-        wanted.mkdir(mode=0o700, parents=True)
-    except OSError as error:
-        raise UsageError(
-            f"creating the directory {wanted} for ssh's sockets: {error.strerror}", "choose another directory"
-        ) from error
-    return wanted
-
-
-def _fits(folder: Path) -> bool:
-    return len(os.fsencode(folder)) <= _LONGEST_DIRECTORY
+def socket_directory() -> Path:
+    """Create a directory for sockets that only this user can access, and whose path is short enough for them."""
+    parents = [Path(tempfile.gettempdir()), Path("/tmp")]  # noqa: S108 - mkdtemp creates a private directory there
+    short = (parent for parent in parents if len(os.fsencode(parent / "upgrade-cp-01234567")) <= _LONGEST_DIRECTORY)
+    return Path(tempfile.mkdtemp(prefix="upgrade-cp-", dir=next(short, parents[0])))
 
 
 def _included(config: Path) -> str:

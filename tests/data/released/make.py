@@ -24,7 +24,8 @@ import msgspec
 from kubectl_upgrade.cli.settings import SETTINGS, Settings
 from kubectl_upgrade.cli.views.run_report import format_report
 from kubectl_upgrade.downloader.files import Files, writing
-from kubectl_upgrade.engine.apply import execute, preflight
+from kubectl_upgrade.engine.apply import execute
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 from kubectl_upgrade.engine.run_state.run import ApplyOptions, Stop
 from kubectl_upgrade.model import names

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubectl_upgrade.engine.apply import preflight
+from kubectl_upgrade.engine.ready_plan import preflight
 from kubectl_upgrade.model.errors import LockedError, PlanError, UpgradeError, UsageError
 from kubectl_upgrade.planfile.write import write
 from tests.cli.program import run_program
