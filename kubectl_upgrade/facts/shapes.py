@@ -294,6 +294,7 @@ class KeptPodShape(TypedDict, total=False):
 class _OwnerSpec(TypedDict, total=False):
     selector: dict[str, Any] | None
     replicas: int
+    ordinals: dict[str, Any] | None
     strategy: dict[str, Any] | None
     updateStrategy: dict[str, Any] | None
 
@@ -367,24 +368,6 @@ class RunnerShape(TypedDict, total=False):
 
     metadata: _Metadata
     status: _RunnerStatus
-
-
-class _StatefulSetSpec(TypedDict, total=False):
-    replicas: int
-    ordinals: dict[str, Any] | None
-    updateStrategy: dict[str, Any] | None
-
-
-class _StatefulSetStatus(TypedDict, total=False):
-    updateRevision: str
-
-
-class StatefulSetShape(TypedDict, total=False):
-    """The fields of a StatefulSet that decide how it recreates a pod."""
-
-    metadata: _Metadata
-    spec: _StatefulSetSpec
-    status: _StatefulSetStatus
 
 
 class _Containers(TypedDict, total=False):

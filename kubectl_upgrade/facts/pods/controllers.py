@@ -6,7 +6,7 @@ from math import inf
 from kubectl_upgrade.facts.forbidden import FORBIDDEN, unless_forbidden
 from kubectl_upgrade.facts.pods.declared_times import deadline_of
 from kubectl_upgrade.facts.raw_objects import namespaced_name
-from kubectl_upgrade.facts.shapes import JobShape, RunnerShape, StatefulSetShape
+from kubectl_upgrade.facts.shapes import JobShape, OwnerShape, RunnerShape
 from kubectl_upgrade.model.cluster.workloads import JOB, RUNNER, STATEFUL_SET, Controllers, Job, StatefulSet
 from kubectl_upgrade.model.errors import ApiError, NotFoundError
 from kubectl_upgrade.model.unknown import Maybe, Unknown
@@ -63,7 +63,7 @@ async def _read_jobs(cluster: Cluster, namespace: str = "", name: str = "") -> M
 
 
 async def _read_stateful_sets(cluster: Cluster) -> Maybe[Mapping[str, StatefulSet]]:
-    listed = cluster.list_mapped("/apis/apps/v1/statefulsets", _stateful_set, shape=StatefulSetShape)
+    listed = cluster.list_mapped("/apis/apps/v1/statefulsets", _stateful_set, shape=OwnerShape)
     stateful_sets = await unless_forbidden(listed, "list statefulsets.apps")
     return stateful_sets if isinstance(stateful_sets, Unknown) else dict(stateful_sets)
 
