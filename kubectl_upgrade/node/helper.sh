@@ -57,9 +57,10 @@ fail() {
 
 # --- Argument checks: this script runs as root, so every argument has to match an allow-list ---
 
-is_run() {
+# is_hex TEXT LENGTH
+is_hex() {
     case $1 in *[!0-9a-f]*) return 1 ;; esac
-    [ "${#1}" -eq 32 ]
+    [ "${#1}" -eq "$2" ]
 }
 
 # At most nine digits, and no leading zero, which shell arithmetic would read as octal.
@@ -67,14 +68,10 @@ is_number() {
     case $1 in '' | *[!0-9]* | 0?* | ??????????*) return 1 ;; esac
 }
 
-is_owner() {
-    case $1 in *[!0-9a-f]*) return 1 ;; esac
-    [ "${#1}" -eq 16 ]
-}
-
 is_unit() {
-    case $1 in *[!0-9a-f-]*) return 1 ;; esac
-    [ "${#1}" -le 48 ]
+    local id="${1#upgrade-cp-}"
+    case $id in "$1" | '' | *[!0-9a-f-]*) return 1 ;; esac
+    [ "${#id}" -le 48 ]
 }
 
 is_action() {
@@ -92,16 +89,13 @@ is_version() {
 }
 
 check_unit() {
-    case $1 in
-        upgrade-cp-?*) is_unit "${1#upgrade-cp-}" || fail "$EX_USAGE" "invalid unit name: $1" ;;
-        *) fail "$EX_USAGE" "invalid unit name: $1" ;;
-    esac
+    is_unit "$1" || fail "$EX_USAGE" "invalid unit name: $1"
 }
 
 check_fence() {
-    is_run "$1" || fail "$EX_USAGE" "invalid run ID: $1"
+    is_hex "$1" 32 || fail "$EX_USAGE" "invalid run ID: $1"
     is_number "$2" || fail "$EX_USAGE" "invalid epoch: $2"
-    is_owner "$3" || fail "$EX_USAGE" "invalid owner: $3"
+    is_hex "$3" 16 || fail "$EX_USAGE" "invalid owner: $3"
 }
 
 check_action() {
@@ -126,6 +120,16 @@ write_durably() {
 
 current_fence() {
     if [ -e "$base/fence" ]; then cat "$base/fence"; else echo none; fi
+}
+
+# require_fence "RUN EPOCH OWNER": unless this client has the fence, answer `held …` and exit.
+require_fence() {
+    local held
+    held=$(current_fence)
+    if [ "$held" != "$1" ]; then
+        answer "held $held"
+        exit 0
+    fi
 }
 
 # state_of UNIT: print absent, running, exited N, or interrupted if it has ended without an exit code.
@@ -193,17 +197,13 @@ raise_fence() {
 # start RUN EPOCH OWNER UNIT ACTION ARGS… → started | attached | held … | busy UNIT | refused WHY
 # `attached` means that the unit was started before, so a client can safely repeat this call. Only one action runs at a time.
 start() {
-    local run="$1" caller="$1 $2 $3" unit="$4" held state busy
+    local run="$1" caller="$1 $2 $3" unit="$4" state busy
     check_fence "$1" "$2" "$3"
     check_unit "$4"
     shift 4
     check_action "$@"
     lock
-    held=$(current_fence)
-    if [ "$held" != "$caller" ]; then
-        answer "held $held"
-        return
-    fi
+    require_fence "$caller"
     state=$(state_of "$unit") || exit "$?"
     if [ "$state" != absent ]; then
         answer attached
@@ -314,13 +314,11 @@ run() {
 # stop RUN EPOCH OWNER UNIT → asked | absent | held …
 # Ask the action to end. This neither locks nor syncs, because the node's disk may be stalled.
 request_stop() {
-    local caller="$1 $2 $3" unit="$4" held
+    local caller="$1 $2 $3" unit="$4"
     check_fence "$1" "$2" "$3"
     check_unit "$unit"
-    held=$(current_fence)
-    if [ "$held" != "$caller" ]; then
-        answer "held $held"
-    elif [ -d "$base/units/$unit" ]; then
+    require_fence "$caller"
+    if [ -d "$base/units/$unit" ]; then
         true >"$base/units/$unit/stop" || fail "$EX_IOERR" "cannot write $base/units/$unit/stop"
         answer asked
     else
@@ -439,16 +437,12 @@ release() {
 # fetch RUN EPOCH OWNER BACKUP NAME → held … | absent | sends BYTES, followed by the file NAME of that backup
 # BACKUP is VERSION for this run's own backup, or ID-VERSION for one that was taken on demand.
 fetch() {
-    local run="$1" caller="$1 $2 $3" backup="$4" name="$5" held file version
+    local run="$1" caller="$1 $2 $3" backup="$4" name="$5" file version
     version=${backup#[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-} # without the ID, if it has one
     check_fence "$1" "$2" "$3"
     is_version "$version" || fail "$EX_USAGE" "invalid version: $backup"
     case $name in SHA256SUMS | etcd.db | kubernetes.tar | etcdutl) ;; *) fail "$EX_USAGE" "not a file of a backup: $name" ;; esac
-    held=$(current_fence)
-    if [ "$held" != "$caller" ]; then
-        answer "held $held"
-        return
-    fi
+    require_fence "$caller"
     file=$backups/$(short_id "$run")-$backup/$name
     [ ! -e "$backups/$backup/.on-demand" ] || file=$backups/$backup/$name
     if [ ! -f "$file" ]; then
@@ -462,16 +456,12 @@ fetch() {
 # receive RUN EPOCH OWNER SHA256 BYTES PATH → held … | received | refused WHY
 # Save the file on stdin, provided that the action upload-files has listed it in `upload-list`.
 receive() {
-    local caller="$1 $2 $3" sha256="$4" bytes="$5" path="$6" keep="$base/keep-$1" held partial checksum=''
+    local caller="$1 $2 $3" sha256="$4" bytes="$5" path="$6" keep="$base/keep-$1" partial checksum=''
     check_fence "$1" "$2" "$3"
     # An administrator installs the bundle to limit sudo to this script. Such a user must not upload binaries that then run as root.
     # Such a bundle has no .ours file, and it is the only kind that contains facts/. Either sign is enough to refuse.
     [ -e "$bundle.ours" ] && [ ! -d "$bundle/facts" ] || fail "$EX_NOPERM" "an installed bundle accepts no uploads"
-    held=$(current_fence)
-    if [ "$held" != "$caller" ]; then
-        answer "held $held"
-        return
-    fi
+    require_fence "$caller"
     { is_argument "$sha256,$bytes,$path" && cut -d ' ' -f 1-3 "$keep/upload-list" | grep -Fxq "$sha256 $bytes $path"; } ||
         fail "$EX_USAGE" "upload-files has not listed $path"
     # The name includes the PID, because an earlier call that lost its connection may still be writing.
@@ -524,13 +514,9 @@ use_pipe() {
 # ask RUN EPOCH OWNER → held … | absent | replies, followed by the reply
 # Pass the message on stdin to the running action, through a pair of FIFOs.
 ask() {
-    local run="$1" caller="$1 $2 $3" held pipes="$base/keep-$1/pipes"
+    local run="$1" caller="$1 $2 $3" pipes="$base/keep-$1/pipes"
     check_fence "$1" "$2" "$3"
-    held=$(current_fence)
-    if [ "$held" != "$caller" ]; then
-        answer "held $held"
-        return
-    fi
+    require_fence "$caller"
     if ! { [ -p "$pipes/in" ] && use_pipe "$run" timeout 20 dd of="$pipes/in" bs=64k conv=nocreat status=none; }; then
         answer absent
         return

@@ -80,11 +80,11 @@ def test_a_rollback_only_warns_in_its_download_and_afterwards(machine):
 def test_a_backup_does_not_cause_evictions(etcd):
     says(etcd, size=2 << 30)
     set_free_mib(etcd, THRESHOLD_MIB + 150)
-    refused = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    refused = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d", "all")
     assert (refused.code, etcd.must("ls /var/backups/upgrade-cp")) == (1, "")
     golden.check_lines(refused.text, "Failed: ", "eviction threshold")
     set_free_mib(etcd, THRESHOLD_MIB + 2200)
-    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d", "all")
     assert (saved.code, "threshold" in saved.text) == (0, False), saved.text
 
 
@@ -105,7 +105,7 @@ def test_a_backup_knows_the_kubelets_flags_although_systemd_refuses_other_pid_na
     )
     says(etcd, size=2 << 30)
     set_free_mib(etcd, THRESHOLD_MIB + 150)
-    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d")
+    saved = etcd.act("backup-etcd", "v1.34.4", "1a2b3c4d", "all")
     assert (saved.code, "threshold" in saved.text) == (0, False), saved.text
 
 

@@ -3,8 +3,8 @@
 # the certificates, keys and other files that the manifests name, and kubeadm's objects in the API. The backup stays after the run.
 # A line `Not saved: …` names a part that is missing from the backup.
 #
-# VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
-# VERSION ID KEEP also deletes all but the newest KEEP of the backups that were taken with KEEP. If KEEP is `all`, it deletes none.
+# VERSION ID KEEP takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current
+# one. It then deletes all but the newest KEEP on-demand backups. If KEEP is `all`, it deletes none.
 # The node ends a backup that slows the live API server down (watch.sh), unless `unwatched` follows KEEP.
 
 . "${0%/*}/../lib/action.sh"
@@ -13,7 +13,6 @@ include named-files require-space uploads watch
 
 # Everything written here holds Secrets.
 umask 077
-backups=/var/backups/upgrade-cp
 margin=$((64 * 1024 * 1024))
 tools_mount=$UPGRADE_CP_KEEP/etcd-image
 
@@ -23,7 +22,7 @@ is_saved() {
 }
 
 finish() {
-    if [ -n "$keep" ]; then
+    if [ -n "$id" ]; then
         delete_older_backups "$backup" "$keep"
         return 0
     fi
@@ -48,7 +47,7 @@ make_directory() {
     rm -rf "$partial"
     mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
     if [ -n "$id" ]; then
-        mark_on_demand "$partial" "$keep"
+        mark_on_demand "$partial"
     elif uses_uploads; then
         # `rollback` then asks for the downloads directory.
         : >"$partial/.uploads" || fail_to_write "$partial"
@@ -71,9 +70,7 @@ connect_to_external_etcd() {
         # After a reboot, the network or a member on this node may start later than the action.
         attempts=$((attempts + 1))
         [ "$attempts" -le "$((10 * SLOWNESS))" ] || return 1
-        if [ "$attempts" -le 1 ]; then
-            info "waiting for etcd: $why"
-        fi
+        [ "$attempts" -gt 1 ] || info "waiting for etcd: $why"
         sleep 3
     done
     find_etcd_tools "$tools_mount" || return 1
@@ -127,7 +124,7 @@ require_sound_member() {
 # It is always named etcdutl, so that the same commands restore every backup.
 save_snapshot() {
     local output etcdutl expected revision keys
-    if [ -n "$keep" ]; then
+    if [ -n "$id" ]; then
         require_sound_member
     fi
     require_backup_space
@@ -203,7 +200,7 @@ save_backup() {
         report_older_backups
     fi
     if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
-        [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" \
+        [ -z "$id" ] || fail "cannot take a snapshot of the external etcd: $why" \
             "see \`kubectl upgrade-cp explain guides/rollback/external-etcd\`, then apply again"
         rm -f "${partial:?}"/*
         report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
@@ -217,27 +214,24 @@ save_backup() {
 }
 
 check_argument VERSION "${1-}" "v$version_pattern"
-run=${UPGRADE_CP_KEEP##*/keep-}
-check_argument RUN "$run" '[0-9a-f]{4,32}'
+check_argument RUN "${UPGRADE_CP_KEEP##*/keep-}" '[0-9a-f]{4,32}'
 id=${2-} keep=${3-}
 if [ "$#" -ge 2 ]; then
     check_argument ID "$id" '[0-9a-f]{8}'
-fi
-if [ "$#" -ge 3 ]; then
     check_argument KEEP "$keep" '[1-9][0-9]?|all'
+    retry_with='run the command again'
 fi
 if [ "$#" -ge 4 ]; then
     check_argument OPTION "$4" unwatched
 fi
-backup=$backups/$(printf '%.8s' "${id:-$run}")-$1
+backup=$backups/${id:-$short_run_id}-$1
 partial=$backup.partial
 
-[ -z "$keep" ] || retry_with='run the command again'
 if [ "${UPGRADE_CP_STAGE-}" = save ]; then
     save_backup
     exit 0
 fi
-if [ -n "$keep" ] && [ -d "$backups" ]; then
+if [ -n "$id" ] && [ -d "$backups" ]; then
     delete_interrupted_backups "$backups"
 fi
 if is_saved; then

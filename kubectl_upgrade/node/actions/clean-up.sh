@@ -8,7 +8,6 @@ include container-runtime containerd-settings free-space image-import image-remo
 check_argument VERSION "$1" "v$version_pattern"
 check_argument PREVIOUS "$2" "v$version_pattern"
 version=$1 previous=$2
-backups=/var/backups/upgrade-cp
 # how many images are looked up in their registries at once
 batch=8
 
@@ -31,7 +30,7 @@ delete_copies() {
     # shellcheck disable=SC2086 # a list of words
     set -- $copies
     kib=$(du -sk "$@" | sum_lines)
-    if [ ! -e "$backups/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/SHA256SUMS" ]; then
+    if [ ! -e "$backups/$short_run_id-$version/SHA256SUMS" ]; then
         report_cleaned "kept kubeadm's copies in ${1%/*} ($((kib >> 10)) MiB), because this hop has no other backup"
     elif rm -rf --one-file-system "$@"; then
         report_cleaned "freed $((kib >> 10)) MiB: kubeadm's copies of etcd and of the manifests in ${1%/*}"

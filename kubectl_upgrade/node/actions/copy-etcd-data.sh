@@ -2,6 +2,8 @@
 # Make a verified snapshot for a restore, and report its revision. SOURCE is `member` for this node's own data; or backup=NAME or
 # file=PATH, followed by the fingerprint that was reviewed. The source is only read.
 # Unusable data is not a failure, because another node may have better data. No revision is reported then.
+#
+# The libraries provide `snapshot`, the file to write, `member_dir`, this member's data, and `tools`, the directory with etcd's binaries.
 
 . "${0%/*}/../lib/action.sh"
 include repair-data repair-snapshot etcd-snapshot etcd-member repair repair-database repair-member require-space

@@ -9,6 +9,7 @@ include trial-stages trial-components trial-errors trial-relay trial-snapshot tr
 
 check_argument VERSION "${1-}" "v$version_pattern"
 version=$1
+# The trial's libraries read these (trial-data.sh, trial-errors.sh). This is no rollback and no emulation, and needs current data.
 backup=
 emulated=
 new_snapshot=yes

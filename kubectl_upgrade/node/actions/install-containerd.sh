@@ -1,6 +1,10 @@
 #!/bin/sh
 # Replace containerd with the downloaded VERSION while the kubelet is stopped. The new files are tested in place before their
 # package is installed, so going back is a rename, and does not need the old package, which repositories may no longer have.
+#
+# `guard` is the directory that tracks the old files, so that systemd restores them if this action dies (containerd-guard.sh).
+# `new_files` has the unpacked release, and `package` is its name, or empty for a tarball (containerd-release.sh). The variables
+# `daemon_*` describe the running containerd (containerd-service.sh).
 
 . "${0%/*}/../lib/action.sh"
 include before-stop containerd-package exchange containerd-guard reboot-needed containerd-config containerd-release

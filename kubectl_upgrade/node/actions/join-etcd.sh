@@ -2,9 +2,12 @@
 # Give this stopped node a new etcd member, in the cluster that serves clients at HOST and PORT. The member first runs outside its pod,
 # until it has received the data and its hash matches the other members'. It remains a learner, which does not count towards quorum,
 # until the kubelet has started it.
+#
+# The libraries provide `member_name` and `peer_url` from etcd's manifest, `staging`, the directory that receives the new data, and
+# `tools`, the directory with etcd's binaries. etcd_request leaves etcdctl's output in `output`. Start reading at receive_data.
 
 . "${0%/*}/../lib/action.sh"
-include etcd-member exchange-undo repair repair-data repair-member repair-ports
+include etcd-member exchange-undo repair repair-data repair-member repair-ports component-processes
 
 log=$UPGRADE_CP_KEEP/learner.log
 
@@ -119,8 +122,7 @@ receive_data() {
     if [ -n "$received" ]; then
         require_same_data
     fi
-    kill -TERM "$pid" 2>/dev/null
-    await_exit "$pid" "$started" 30 || kill -KILL "$pid"
+    terminate_process "$pid" "$started" 30
     wait "$pid" 2>/dev/null
     on_exit :
     [ -n "$received" ]

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Upgrade this node to the cluster's configuration: static pods on a control plane, the kubelet's configuration
-# everywhere. The arguments are those of kubeadm-apply, without VERSION.
+# Upgrade the static pods and the kubelet's configuration of a control plane node with `kubeadm upgrade node`, after kubeadm-apply has
+# run on the first one. The arguments are those of kubeadm-apply, without VERSION. Workers use prepare-kubelet instead.
 
 . "${0%/*}/../lib/action.sh"
 include kubeadm kubeadm-flags runtime-annotation

@@ -2,6 +2,9 @@
 # Pull the images of VERSION (v1.35.4) from REPOSITORY in advance: all that kubeadm lists if ROLE is control-plane, and those of
 # add-ons if it is worker. ETCD is the pinned tag, none, or external. Further arguments are other settings of kubeadm-config:
 # etcd-repository=…, dns-repository=…, dns-tag=…, dns=disabled and proxy=disabled. The runtime's sandbox image is pulled too.
+#
+# The new kubeadm lists the images, and pull_missing pulls those that the node lacks. find_runtime sets `client` to the binary that
+# does so: crictl, ctr, curl or none. After a failure, the registry is queried to find the cause.
 
 . "${0%/*}/../lib/action.sh"
 include container-runtime containerd-settings find-kubeadm free-space registry registry-logins require-space sandbox-image unused-images
@@ -32,7 +35,6 @@ done
 record_kubelet_baseline 2>/dev/null
 
 config=$UPGRADE_CP_KEEP/images.yaml
-pull_log=$UPGRADE_CP_KEEP/pull.out
 failed_pulls=$UPGRADE_CP_KEEP/failed-pulls.out
 # Seconds before each retry. All images share them, so that a registry that is down costs only a minute.
 pauses='5 15 40 '

@@ -5,8 +5,6 @@
 . "${0%/*}/../lib/action.sh"
 include repair-copies
 
-backups=/var/backups/upgrade-cp
-
 # delete_repair_copies NAME
 delete_repair_copies() {
     local paths path

@@ -7,7 +7,7 @@ include image-files
 
 for name; do
     check_argument BACKUP "$name" "[0-9a-f]{8}-v$version_pattern"
-    rm -rf "/var/backups/upgrade-cp/$name.partial"
+    rm -rf "$backups/$name.partial"
 done
 if find_image_mounter; then
     release_images

@@ -11,7 +11,7 @@ check_argument KUBELET "${2-kubelet}" kubelet
 settle_interrupted_upgrade
 make_scratch certificates
 pki=$(readlink -f "$(certificates_directory)")
-saved=$repair_records/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-certificates.tar
+saved=$repair_records/$short_run_id-certificates.tar
 serving=
 if local_apiserver_is_ready; then
     serving=yes

@@ -4,7 +4,7 @@
 # With hold-connections, clients wait for the API server instead of being refused.
 
 . "${0%/*}/../lib/action.sh"
-include one-restart
+include one-restart etcd-member
 
 check_argument TAG "$1" '3\.[0-9]{1,3}\.[0-9]{1,3}-[0-9]{1,3}'
 if [ -n "${2-}" ]; then
@@ -14,7 +14,7 @@ fi
 recover_exchange
 current=$(manifest_tag etcd)
 if is_older "$1" "$current"; then
-    [ "$(echo "$1" | cut -d . -f 1,2)" = "$(echo "$current" | cut -d . -f 1,2)" ] ||
+    [ "$(etcd_minor "$1")" = "$(etcd_minor "$current")" ] ||
         fail "etcd on this node is already at $current" "make a new plan"
     # kubeadm has installed a later patch in an earlier hop
     info "etcd on this node is already at $current"

@@ -1,6 +1,9 @@
 #!/bin/sh
 # Test the downloaded containerd VERSION with this node's configuration. The running daemon does not change, except that it pulls a
 # new pause image where no second daemon can start.
+#
+# It compares the settings as the running binary (`old`) and the downloaded one (`new`) read them. Then in_trial starts the new binary
+# as a second, isolated daemon, which has to serve CRI and pull an image. The variables `daemon_*` describe the running containerd.
 
 . "${0%/*}/../lib/action.sh"
 include containerd-release containerd-compare containerd-registries containerd-trial containerd-config cri kubelet-config require-space

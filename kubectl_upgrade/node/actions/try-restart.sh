@@ -10,6 +10,7 @@ include trial-data trial-errors trial-external-etcd trial-stages
 
 check_argument COMPONENT "${1-}" 'etcd|kube-(apiserver|controller-manager|scheduler)'
 version=$(manifest_tag kube-apiserver)
+# The trial's libraries read these (trial-data.sh, trial-errors.sh). This is no rollback and no emulation.
 backup=
 emulated=
 without_trial="make sure that the changed files are correct, or the component will not come back; then restart it yourself, and apply again"

@@ -1,6 +1,10 @@
 #!/bin/sh
 # Restore the snapshot of copy-etcd-data on a private disk, and start this node's etcd and API server on it in a network namespace of
 # their own. The data must belong to this cluster, and every Secret must be readable. Nothing on the node changes.
+# DATA is `current` if the snapshot was made from this member, and else `older`.
+#
+# Like try-control-plane, the script runs itself again for each set of namespaces; the `case` at its end chooses the stage.
+# repair-data.sh provides `snapshot`, the file to restore, and `tools`, the directory with etcd's binaries.
 
 . "${0%/*}/../lib/action.sh"
 include repair-data trial-stages trial-components pem container-runtime error-logs image-files kubeconfig pod-root private-disk
@@ -67,8 +71,7 @@ prepare_copy() {
         etcd_request "$max_seconds" get --consistency s --prefix --keys-only "$(registry_prefix)/"; then
         printf '%s\n' "$output" | lasting_keys >"$trial_dir/current-keys"
     fi
-    ip -o address show | awk '{ sub(/\/.*/, "", $4); print $4 }' >"$trial_dir/addresses"
-    exec env UPGRADE_CP_STAGE=start unshare --net /bin/sh "$0" "$@"
+    isolate_network "$@"
 }
 
 # list_names RESOURCE: write the names to a file. The API server decodes each object for a table, but sends no Secret.

@@ -56,15 +56,12 @@ class BackupEtcd(Step):
             context.notify(f"the backup does not include {missing}")
 
 
-def on_demand_backup(version: Version, backup_id: str, keep: int | Literal["all"] | None = None) -> Action:
+def on_demand_backup(version: Version, backup_id: str, keep: int | Literal["all"]) -> Action:
     """The action for a backup that belongs to no upgrade, named after 8 hexadecimal digits and the current version.
 
-    `keep` is for `backups save`: how many of that command's backups the node keeps. No other backup is ever rotated.
+    `keep` is how many of the backups of `backups save` the node keeps. No other backup is ever rotated.
     """
-    arguments = [str(version), backup_id]
-    if keep:
-        arguments.append(str(keep))
-    return Action("backup-etcd", tuple(arguments), _LIMIT_SECONDS)
+    return Action("backup-etcd", (str(version), backup_id, str(keep)), _LIMIT_SECONDS)
 
 
 @step(

@@ -40,6 +40,12 @@ number='(0|[1-9][0-9]{0,3})'
 # shellcheck disable=SC2034 # actions use it
 version_pattern="$number\\.$number\\.$number(-[0-9A-Za-z.-]{1,64})?"
 
+# The first 8 characters of the run's ID, with which the names of its backups start.
+# shellcheck disable=SC2034 # actions use it
+short_run_id=$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")
+# shellcheck disable=SC2034 # actions use it
+backups=/var/backups/upgrade-cp
+
 # Does this action belong to a repair? Its run ID has a fixed suffix (model/names.py).
 in_repair() {
     case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac

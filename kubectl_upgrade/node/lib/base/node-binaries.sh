@@ -20,10 +20,8 @@ _kubelet_binary() {
     running=${running%' (deleted)'}
     if [ "${running##*/}" = kubelet ]; then
         echo "$running"
-    else
-        if ! command -v kubelet; then
-            [ -n "$started" ] && echo "$started"
-        fi
+    elif ! command -v kubelet; then
+        [ -n "$started" ] && echo "$started"
     fi
 }
 

@@ -82,22 +82,17 @@ flag_value() {
     '
 }
 
-# set_manifest_image COMPONENT IMAGE FILE: change the image and no other byte. Pass a copy: the write is not atomic.
-set_manifest_image() {
-    local text
+# set_manifest_tag COMPONENT TAG FILE: change the image and no other byte. This also drops a digest, which would override the tag.
+# Pass a copy: the write is not atomic.
+set_manifest_tag() {
+    local repository text
+    repository=$(manifest_image "$1" "$3" | sed 's/@.*//; s,:[^/]*$,,')
     text=$(parse_yaml "$3" 'END {
         containers = find(parse(), "spec/containers")
         for (n = 1; get(items[containers, n], "name") != wanted; n++) if (n >= size[containers]) exit 1
         change(find(items[containers, n], "image"), image)
         print_changed()
-    }' -v wanted="$1" -v image="$2" && echo .) && printf '%s' "${text%.}" >"$3"
-}
-
-# set_manifest_tag COMPONENT TAG FILE: also drops a digest, which would override the tag.
-set_manifest_tag() {
-    local repository
-    repository=$(manifest_image "$1" "$3" | sed 's/@.*//; s,:[^/]*$,,')
-    set_manifest_image "$1" "$repository:$2" "$3"
+    }' -v wanted="$1" -v image="$repository:$2" && echo .) && printf '%s' "${text%.}" >"$3"
 }
 
 # _print_pod FILE CONTAINER AWK_OPTION…: with the variable `prefix`, print only the lines that start with that pattern, without it.

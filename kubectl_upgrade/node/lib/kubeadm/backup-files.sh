@@ -6,7 +6,7 @@ include etcd-external etcd-member
 find_backup() {
     local output
     check_argument BACKUP "$1" "[0-9a-f]{8}-v$version_pattern"
-    backup_dir=/var/backups/upgrade-cp/$1
+    backup_dir=$backups/$1
     output=$(cd "$backup_dir" 2>&1 && sha256sum --check --strict --quiet SHA256SUMS 2>&1) ||
         fail "the backup $backup_dir is missing or damaged: $(printf '%s' "$output" | head -n 1)" \
             "this node cannot be rolled back without it; restore it from a copy, then apply again"

@@ -41,9 +41,9 @@ add_patch() {
     printf '%s\n' "$2" >"$copy/zz-kept/$1+merge.yaml" || fail_to_write "$copy"
 }
 
-# has_add_on_phases KUBEADM: can it upgrade or skip single add-ons? It can since v1.32.
+# Can the installed kubeadm upgrade or skip single add-ons? It can since v1.32.
 has_add_on_phases() {
-    "$1" upgrade node --help 2>/dev/null </dev/null | grep -q /kube-proxy
+    kubeadm upgrade node --help 2>/dev/null </dev/null | grep -q /kube-proxy
 }
 
 # Print the add-ons that stay deleted, by the names of their kubeadm phases.

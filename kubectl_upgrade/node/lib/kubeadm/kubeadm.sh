@@ -86,7 +86,7 @@ _before_restart() {
 skipped_phases() {
     if [ -n "$emulated" ]; then
         echo addon
-    elif [ -n "$(deleted_add_ons)" ] && has_add_on_phases kubeadm; then
+    elif [ -n "$(deleted_add_ons)" ] && has_add_on_phases; then
         deleted_add_ons | sed 's,^,addon/,'
     fi
     [ -z "$preflight_done" ] || echo preflight

@@ -5,7 +5,7 @@ include static-pod-health timed-logs container-runtime component-processes stati
 
 _watched=$UPGRADE_CP_KEEP/watched-pods
 
-# Remember the manifests, before kubeadm starts. Returns 1 on a worker.
+# Remember the manifests, before kubeadm starts. Returns 1 if the node has none, or if they cannot be recorded.
 record_previous_manifests() {
     local component
     rm -rf "$_watched"

@@ -105,6 +105,12 @@ stop_component() {
     done
 }
 
+# terminate_process PID START SECONDS: send SIGTERM, and SIGKILL after SECONDS. START is the output of process_start.
+terminate_process() {
+    kill -TERM "$1" 2>/dev/null || return 0
+    await_exit "$1" "$2" "$3" || kill -KILL "$1" 2>/dev/null
+}
+
 # stop_all_except_etcd COMPONENT…: in parallel. etcd is stopped later, because the API server needs it for its last requests.
 stop_all_except_etcd() {
     local jobs component pid

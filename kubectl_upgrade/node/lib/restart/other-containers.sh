@@ -37,7 +37,7 @@ other_containers() {
 stop_containers() (
     while read -r pid container; do
         info "stopping the static pod's container $container, so that it does not overlap with its new copy"
-        _stop_process "$pid" &
+        terminate_process "$pid" "$(process_start "$pid")" "$((2 * SLOWNESS))" &
     done
     wait
 )
@@ -63,13 +63,4 @@ _is_recreated() {
 # _is_component UID CONTAINER
 _is_component() {
     local_components | grep -Fxq "$2" && is_pod_of "$2" "$1"
-}
-
-_stop_process() {
-    local started
-    started=$(process_start "$1")
-    kill -TERM "$1" 2>/dev/null || return 0
-    if ! await_exit "$1" "$started" "$((2 * SLOWNESS))"; then
-        kill -KILL "$1" 2>/dev/null
-    fi
 }

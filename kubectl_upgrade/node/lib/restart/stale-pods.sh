@@ -1,7 +1,7 @@
 # Restart static pods that mount a certificate or kubeconfig which an action has renewed. kube-vip, for example, reads admin.conf
 # only at startup, and a single-file mount keeps showing the old file after a rename.
 
-include exchange-undo other-containers time-limits
+include exchange-undo other-containers time-limits component-processes
 
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 
@@ -48,8 +48,7 @@ restart_stale_pods() (
     while read -r pid begun container hash file; do
         if [ "$(process_start "$pid")" != "$begun" ] || [ "$(sha256sum <"$file")" = "$hash  -" ]; then continue; fi
         info "restarting the static pod's container $container, which mounts the renewed $file"
-        kill -TERM "$pid" 2>/dev/null
-        await_exit "$pid" "$begun" 30 || kill -KILL "$pid" 2>/dev/null
+        terminate_process "$pid" "$begun" 30
     done <"$mounted"
     rm -f "$mounted"
 )

@@ -103,7 +103,7 @@ copy_data() {
             "use an image that has etcdctl next to etcd, then apply again; nothing was changed"
     etcdutl=$(find_etcdutl "$etcd_bin" "$new_bin") ||
         not_tried "etcd's images have no binary that restores a snapshot; install etcdutl in /usr/local/bin on this node"
-    snapshot=/var/backups/upgrade-cp/$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")-$version/etcd.db
+    snapshot=$backups/$short_run_id-$version/etcd.db
     if [ -n "$new_snapshot" ] || [ ! -e "$snapshot" ]; then
         take_snapshot || fail "etcdctl snapshot save: $output" "check that etcd is healthy on this node, then apply again"
     fi
