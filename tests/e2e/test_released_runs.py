@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.support.clusters import DOWNLOADED_HOP, new_cluster
+from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.nodes import node_states
-from tests.e2e.support.operator import WAIVER, Operator
+from tests.e2e.support.operator import FROM, TO, WAIVER, Operator
 from tests.e2e.support.restarts import not_serving
 from tests.support.output import lines_with
 
@@ -17,10 +17,9 @@ pytestmark = pytest.mark.before_release
 SCENARIO = {
     "proves": "A stopped run of the last release resumes, an older one is aborted, and their backups are restored.",
     "nodes": ["1+1"],
-    "versions": "v1.33 to v1.34",
+    "versions": "v1.36 to v1.37",
 }
 
-OLD, NEW = "v1.33.4", "v1.34.3"
 LAST_RELEASE = "eb7128cc"
 # the first release whose backups are enough for a rollback
 OLDER_RELEASE = "56b25c7"
@@ -29,7 +28,7 @@ ROOT = Path(__file__).parents[2]
 
 @pytest.fixture
 def lab():
-    with new_cluster("runs of earlier releases", 1, 1, **DOWNLOADED_HOP) as cluster:
+    with new_cluster("runs of earlier releases", 1, 1) as cluster:
         yield cluster
 
 
@@ -49,8 +48,8 @@ def stop_after_the_control_plane(lab, commit, directory):
     plan = released.plan(directory / "p.yaml", *WAIVER)
     digest = re.search(r"sha256:[0-9a-f]{64}", released.run("show", str(plan)).stdout)[0]
     released.run("apply", str(plan), "--yes", "--pause-after", "first-control-plane", code=8)
-    assert not_serving(lab, NEW) == ""
-    assert node_states(lab)["w1"] == (OLD, "True", False)
+    assert not_serving(lab, TO) == ""
+    assert node_states(lab)["w1"] == (FROM, "True", False)
     return plan, digest, Operator(lab, directory / "state")
 
 
@@ -67,13 +66,13 @@ def roll_back(lab, operator, directory):
     plan.write_text(operator.run("rollback", *WAIVER).stdout)
     assert backup in plan.read_text()
     operator.run("apply", str(plan), "--yes")
-    assert_at(lab, OLD)
+    assert_at(lab, FROM)
 
 
 def test_a_run_of_the_last_release_resumes_and_is_rolled_back(lab, tmp_path):
     plan, digest, operator = stop_after_the_control_plane(lab, LAST_RELEASE, tmp_path)
     assert lines_with(operator.run("apply", str(plan), "--yes", "--digest", digest).stderr, "continuing run")
-    assert_at(lab, NEW)
+    assert_at(lab, TO)
     roll_back(lab, operator, tmp_path)
 
 
