@@ -1,6 +1,7 @@
 """Errors that users see, and their exit codes.
 
 UpgradeError
+├── UsageError          2  wrong flags or a missing file
 ├── PlanError           3  the plan is invalid, unsafe or stale
 ├── PreflightError      4  a check blocks
 ├── StepError           5  a step failed or is still running
@@ -10,6 +11,7 @@ UpgradeError
 │   ├── NodeUnreachableError
 │   │   └── LoginError
 │   └── ApiError
+│       ├── ConnectTimeoutError
 │       ├── RenewalError
 │       ├── NotFoundError
 │       └── ConflictError
