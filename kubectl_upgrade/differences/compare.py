@@ -1,4 +1,8 @@
-"""Turns the documents in the output of one trial into differences."""
+"""Turns the documents in the output of one trial into differences.
+
+A trial reports each document twice, in base64: as it is (`old`) and as the new kubeadm writes it (`new`). `sent` maps
+(document name, `old` or `new`) to that text.
+"""
 
 import base64
 import json
@@ -88,6 +92,8 @@ def _decoded(encoded: str) -> str:
 
 
 def _differences(name: str, version: Version, sent: Mapping[tuple[str, str], str]) -> dict[str, Lines]:
+    """Compare one document, and return its diff by display name. config.yaml stands for all of the kubelet's files."""
+
     def texts(document: str) -> _Texts:
         return _Texts(old=_decoded(sent[document, "old"]), new=_decoded(sent[document, "new"]))
 
@@ -111,7 +117,7 @@ def _config_map_differences(name: str, config_map: _Texts) -> dict[str, Lines]:
 
 @lru_cache(maxsize=32)  # most workers have the same files
 def _kubelet_differences(version: Version, config: _Texts, flags: _Texts, instance_config: str) -> dict[str, Lines]:
-    """A dry run does not write instance-config.yaml, so the new one is derived from the other files."""
+    """The diff of each kubelet file. A dry run writes no instance-config.yaml, so the new one is derived."""
     old_config, old_flags, old_instance = parsed_yaml(config.old), parsed_flags(flags.old), parsed_yaml(instance_config)
     new_config, new_flags, new_instance = kubelet.new_files(
         version, parsed_yaml(config.new), parsed_flags(flags.new), old_instance
@@ -144,6 +150,10 @@ def _config_map(old: Mapping[str, str], new: Mapping[str, str]) -> Iterator[str]
 
 
 def _identity(node: Machine, sent: Mapping[tuple[str, str], str], shown: str) -> dict[str, str]:
+    """The values in `shown` that are specific to this node, each with its placeholder: `{"cp1": "<node>"}`.
+
+    The summary uses them to group nodes whose differences are otherwise equal.
+    """
     placeholders = {node.name: "<node>", node.address: "<address>"}
     for (name, _), encoded in sent.items():
         try:

@@ -15,13 +15,15 @@ from kubectl_upgrade.text.formatting import escape_for_terminal
 from kubectl_upgrade.text.redaction import MASK, Redactor, mask
 
 MAX_LINES = 200
-# only for lines that do not change
+# only unchanged lines and hunk headers are shortened
 MAX_WIDTH = 300
 _MAX_DOCUMENT_LINES = 2000
 _CONTEXT = 1
+# a string that is shown without quotes, unless it matches _NOT_A_STRING
 _UNQUOTED = re.compile(r"[\w/*.-]([^\n#]*[^\s:#])?")
 # stands for a hidden value while lines are compared; equal values have the same number
 _NUMBERED = re.compile(rf"{re.escape(MASK)}\ue000([0-9]+)\ue000")
+# the key or flag at the start of a line: `image` in `  image: x`, `v` in `- --v=2`
 _LABEL = re.compile(r"[\s-]*([^\s:=\ue000]*)")
 _NOT_A_STRING = re.compile(r"true|false|null|[0-9]+(\.[0-9]+)?")
 
@@ -54,7 +56,7 @@ def parsed_yaml(text: str) -> Any:
 
 
 def parsed_flags(text: str) -> list[str]:
-    """The words in kubeadm-flags.env."""
+    """The words in kubeadm-flags.env, which has a line such as `KUBELET_KUBEADM_ARGS="--node-ip=192.0.2.7 --v=2"`."""
     values = re.findall(r"^\s*KUBELET_KUBEADM_ARGS\s*=(.*)", text.replace("\\\n", ""), re.MULTILINE)
     return " ".join(shlex.split(values[-1])).split() if values else []
 
@@ -81,6 +83,7 @@ def as_hidden_values(data: dict[str, str], redactor: Redactor) -> Iterator[Line]
 
 
 def _yaml_lines(value: Any, path: str) -> Iterator[Line]:
+    """Write a value as block YAML. `path`: the keys above it, such as `spec.containers`."""
     if isinstance(value, dict) and value:
         for key in sorted(value, key=str):
             inner, below = value[key], f"{path}.{key}".removeprefix(".")
@@ -139,10 +142,12 @@ def _place(line: Line) -> tuple[str, ...]:
 
 
 def _hidden_values(lines: list[Line]) -> set[tuple[tuple[str, ...], str]]:
+    """The place and the number of each hidden value in these lines."""
     return {(_place(line), number) for line in lines for number in _NUMBERED.findall(line.text)}
 
 
 def _hunks(old: list[Line], new: list[Line]) -> Iterator[str]:
+    """The lines of the diff. Each hunk starts with `@@ PATH`, the keys above its first changed line."""
     unchanged = _hidden_values(old) & _hidden_values(new)
 
     def shown(line: Line, side: str) -> str:

@@ -88,11 +88,14 @@ def differences_of(
 
 @dataclass(frozen=True, slots=True)
 class _OneHop:
+    """Summarizes the trials of one hop."""
+
     hop: Hop
     stages: list[tuple[Stage, tuple[Target, ...]]]
     before_run: bool
 
     def add_to(self, summary: Differences, comparisons: Mapping[str, journal_event.Differences]) -> None:
+        """Add this hop's changed and unchanged documents, its kept settings, and what cannot be shown, to `summary`."""
         version = str(self.hop.to)
         documents: defaultdict[str, dict[str, journal_event.Differences]] = defaultdict(dict)
         missing = defaultdict[tuple[str, str], list[str]](list, {gap: [] for gap in self._without_trial()})
@@ -143,6 +146,7 @@ class _OneHop:
                         yield planned.step, StepId(str(self.hop.to), stage.stage, target.name, planned.name), why
 
     def _without_trial(self) -> Iterator[tuple[str, str]]:
+        """What cannot be shown because the hop has no trial for it, and the reason."""
         upgrades = self.hop.steps_of(KubeadmUpgrade)
         # a reconfiguration that changes no manifest needs no try-control-plane
         reconfigures_untried = self.hop.steps_of(ReconfigureNode) and not self.hop.steps_of(TryKubelet)
@@ -183,6 +187,7 @@ def _variants(version: str, name: str, nodes: Mapping[str, journal_event.Differe
 
 
 def _anonymous(lines: Lines, identity: Mapping[str, str]) -> Lines:
+    """Replace the node's own name, address and similar values with their placeholders."""
     if not identity:
         return lines
     values = "|".join(map(re.escape, sorted(identity, key=len, reverse=True)))

@@ -33,10 +33,14 @@ class Census:
 
 
 async def read_census(cluster: Cluster) -> Maybe[Census]:
-    """Unknown if pods cannot be listed."""
+    """Count the Ready replicas, and read controllers, nodes and volumes. Unknown if pods cannot be listed."""
     census, kinds = Census(), set()
 
     def keep(pod: Json) -> tuple[str, Workload | Json | None]:
+        """Reduce a pod to its controller's kind, and to one of three values.
+
+        That is a short manifest if the pod runs to completion, its workload if it is a Ready replica, or else None.
+        """
         kind = qualified_kind(owner) if (owner := controller(pod)) else ""
         if pod["spec"].get("restartPolicy", "Always") != "Always":
             # a Job's pods have a finalizer, which the list leaves out

@@ -17,6 +17,7 @@ type Relay = Callable[[bytes], Awaitable[bytes | None]]
 # A message has at most this many writes. A list of pods counts as 10, because its response is large.
 _WRITES_PER_MESSAGE, _LIST_WEIGHT = 200, 10
 _LONGEST_REPLY = 128 * 2**20  # bytes after decompression
+# A decompressed reply has the body of each response, followed by a line such as `HTTP 201`.
 _STATUS_LINE = re.compile(rb"\nHTTP ([0-9]{3})\n")
 _SCHEDULER_NAME = re.compile(rb'"schedulerName":"([^"]+)"', re.IGNORECASE)
 _UNSCHEDULABLE = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
@@ -137,7 +138,7 @@ async def begin(relay: Relay) -> frozenset[str] | None:
 
 
 async def end(relay: Relay, *, passed: bool) -> None:
-    """Delete the copy. Unless the forecast `passed` the action fails, so that the next `apply` repeats the step."""
+    """Have the node delete the copy. Unless `passed`, the action fails, so that the next `apply` repeats the step."""
     await relay(b"PASS\n" if passed else b"FAIL\n")
 
 
@@ -154,6 +155,7 @@ def _node_patch(node: str, spec: Json) -> Request:
 
 
 def _messages(requests: Sequence[Request]) -> Iterator[list[Request]]:
+    """Split the requests into batches that are each small enough for one message."""
     message: list[Request] = []
     weight = 0
     for request in requests:

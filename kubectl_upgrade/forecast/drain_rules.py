@@ -1,4 +1,8 @@
-"""Decides which pods a drain on the copy may evict, from the replicas that are missing. It sends no requests."""
+"""Decides which pods a drain on the copy may evict, from the replicas that are missing. It sends no requests.
+
+A *surge* pod is a replacement that starts before the only pod of its Deployment stops. An *operator* is an
+application's own controller, which may manage a PodDisruptionBudget.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -26,12 +30,13 @@ class Move:
     facts: MovingPod
     workload: Workload
     serves: bool
-    """it is a Ready replica; a Job's pod is none"""
+    """it is a Ready replica of its workload; a Job's pod does not count as a replica"""
     ready: bool
     pdbs: tuple[Pdb, ...]
     surge: bool
     """its replacement starts first, and it is not evicted"""
     gone: bool = False
+    """the old pod counts as deleted"""
     unschedulable: str = ""
     """the scheduler's first message, if the replacement was Pending"""
     down: bool = False
@@ -43,8 +48,10 @@ class Move:
 
 
 def allowed_evictions(pdb: Pdb) -> int:
-    """A PodDisruptionBudget that allows none today is the subject of the check disruption-budgets. The forecast assumes
-    that it allows one by the time of the drain.
+    """How many of its pods the PodDisruptionBudget allows to be missing at once: at least one.
+
+    The check disruption-budgets reports one that allows none today. The forecast assumes that it allows one by the time
+    of the drain.
     """
     return max(pdb.allowed, 1)
 
@@ -73,6 +80,7 @@ class DrainRules:
         return [self.move(pod) for pod in pods if must_move(pod) and not pod["metadata"].get("deletionTimestamp")]
 
     def move(self, pod: Json) -> Move:
+        """Describe what evicting this pod involves."""
         metadata, instance, owner = pod["metadata"], replica(pod), controller(pod)
         namespace = metadata["namespace"]
         named = owner or {"kind": "Pod", "name": metadata["name"]}
@@ -102,24 +110,31 @@ class DrainRules:
         return self.step.failed_surge == "evict" and not any(pdb.never for pdb in move.pdbs)
 
     def unfinished_work(self, move: Move) -> holds.Hold | None:
+        """Why an eviction would lose the pod's work, or None. Each earlier eviction has used up a retry of its Job."""
         jobs, name = self.census.controllers.jobs, move.workload.name
         if not isinstance(jobs, Unknown) and name in jobs:
             jobs = {name: replace(jobs[name], retries=jobs[name].retries - self.interrupted[name])}
         return holds.unfinished_work(move.facts, replace(self.census.controllers, jobs=jobs))
 
     def stateful_set(self, move: Move) -> StatefulSet:
-        """For other kinds, and without the permission to read it, a StatefulSet with only the Ready replicas."""
+        """The pod's StatefulSet. For another kind, or if it is unreadable, one with as many replicas as were Ready."""
         sets = self.census.controllers.stateful_sets
         known = None if isinstance(sets, Unknown) or move.facts.kind != STATEFUL_SET else sets.get(move.workload.name)
         return known or StatefulSet(replicas=self._healthy(move.workload))
 
     def _healthy(self, workload: Workload) -> int:
+        """How many replicas were Ready before the first drain; 1 if the census has none."""
         return self.census.ready.get(workload, 1)
 
     def serving(self, workload: Workload) -> int:
+        """How many replicas are Ready at this point of the forecast."""
         return self._healthy(workload) - self._missing[workload]
 
     def may_evict(self, move: Move, *, force: bool) -> bool:
+        """Whether the pod's PodDisruptionBudgets allow its eviction, and its workload can spare it.
+
+        With `force`, only the PodDisruptionBudgets that no operator manages can refuse.
+        """
         exhausted = self.exhausted(move)
         if not force:
             needed = holds.minimum_ready(
@@ -143,11 +158,13 @@ class DrainRules:
         return any(other is not move and operators.isdisjoint(other.pdbs) for other in others)
 
     def _is_last(self, move: Move) -> bool:
+        """Whether the pod is evicted last, because it is the only Ready replica and no other node can run it."""
         if not move.serves or move.surge or is_named(move.workload.name, self.ignored):
             return False
         return self.serving(move.workload) <= 1 and self.census.destinations.cannot_move(move.facts)
 
     def count_missing(self, move: Move, change: int) -> None:
+        """Update the counts of missing pods. `change` is 1 when the pod is gone, and -1 when it is replaced."""
         self._missing[move.workload] += change * move.serves
         for pdb in move.pdbs:
             self._missing[pdb] += change * move.ready

@@ -20,8 +20,8 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 from kubectl_upgrade.workloads.evictions.holds import blocking_operator
 from kubectl_upgrade.world import Clock, Cluster
 
-# No drain is skipped in the first part of the time limit. From then on drains are skipped evenly, so that the last one
-# starts when the second part has passed.
+# Shares of the time limit. No drain is skipped in the first 30%. After that, drains are skipped evenly if necessary,
+# so that the last one starts at about 85%.
 _SAMPLE_FROM, _SAMPLE_UNTIL = 0.3, 0.85
 # Further nodes of a batch are only cordoned: the first batch alone could take all the time otherwise.
 _MOST_DRAINS_AT_ONCE = 50
@@ -113,7 +113,10 @@ class _Node:
 
 @dataclass(slots=True, kw_only=True)
 class _Evaluation:
-    """A node stays cordoned until nothing else can happen, which is the worst case of a real upgrade."""
+    """Runs the drains of all stages on the copy, in batches of as many nodes as a stage drains at once.
+
+    A node stays cordoned until nothing else can happen, which is the worst case of a real upgrade.
+    """
 
     drains: Drains
     workloads: Workloads
@@ -128,7 +131,7 @@ class _Evaluation:
         return self.workloads.scheduler.copy
 
     async def run(self) -> str:
-        """Returns why not all drains were evaluated; empty if they were."""
+        """Evaluate the drains. Returns why not all of them were evaluated, or an empty string if they were."""
         sampled = f"a sample, to finish within {self.drains.limit_seconds:.0f} s"
         try:
             await self.workloads.remove_queued()
@@ -159,6 +162,7 @@ class _Evaluation:
             self.progress(f"evaluated {self.evaluated} of {self.drains.count} drains")
 
     def _is_late(self) -> bool:
+        """Whether the evaluation is behind schedule, so that the next drain should be skipped."""
         share = _SAMPLE_FROM + (_SAMPLE_UNTIL - _SAMPLE_FROM) * self._taken / self.drains.count
         return self._copy.clock.monotonic() - self.began > share * self.drains.limit_seconds
 
@@ -192,8 +196,10 @@ class _Evaluation:
         return []
 
     async def _start_drains(self, batch: Sequence[_Node]) -> bool:
-        """Cordon the nodes whose turn it is. As in the engine's drain_turns.py, a node stays in service while an
-        earlier drain needs the same PodDisruptionBudget, or a cordoned node needs the same operator.
+        """Cordon the nodes whose turn it is, and list their pods. Returns whether there were any such nodes.
+
+        As in the engine's drain_turns.py, a node stays in service while an earlier drain needs the same
+        PodDisruptionBudget, or a cordoned node needs the same operator.
         """
         draining, starting = [node for node in batch if node.left], []
         for node in batch:
@@ -212,5 +218,6 @@ class _Evaluation:
 
 
 def _conflict(node: _Node, other: _Node) -> bool:
+    """Whether both drains together need more evictions than one of their PodDisruptionBudgets allows."""
     shared = node.needs.keys() & other.needs.keys()
     return any(node.needs[pdb] + other.needs[pdb] > allowed_evictions(pdb) for pdb in shared)

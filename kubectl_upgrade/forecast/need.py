@@ -41,6 +41,7 @@ class _Pod:
     requests: Sequence[Mapping[str, str]]
     node_selector: Mapping[str, str]
     needs_scheduler: bool
+    """it has constraints that this module cannot evaluate"""
 
 
 async def cannot_block(drains: Drains, cluster: Cluster) -> bool:
@@ -100,6 +101,7 @@ def _if_schedulable(node: Json) -> Json | None:
 
 
 def _takes_all(node: Json, pods: Iterable[_Pod]) -> bool:
+    """Whether this node matches every moving pod's selector, and has capacity for those pods and its own."""
     labels, needed = node["metadata"].get("labels") or {}, defaultdict[str, Decimal](Decimal)
     for pod in pods:
         if not pod.node_selector.items() <= labels.items():

@@ -67,7 +67,10 @@ def replacement(pod: Json) -> Json:
 
 
 def _drop_merged_keys(value: object) -> None:
-    """The API server merges matchLabelKeys into the label selector, and rejects a new pod that has a key in both."""
+    """Remove, in place, the matchLabelKeys and mismatchLabelKeys that are already in their label selector.
+
+    The API server has merged them into the selector, and rejects a new pod that has a key in both.
+    """
     if isinstance(value, dict):
         merged = {term["key"] for term in (value.get("labelSelector") or {}).get("matchExpressions") or ()}
         for name in value.keys() & {"matchLabelKeys", "mismatchLabelKeys"}:

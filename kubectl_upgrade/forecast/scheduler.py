@@ -27,7 +27,7 @@ class Placement(NamedTuple):
 
 @dataclass(slots=True)
 class Scheduler:
-    """Pods that get a node stay in the copy. The others are deleted again, so nothing changes between two calls."""
+    """Places pods in the copy. Those that get a node stay; the others are deleted, so none is placed later."""
 
     copy: ClusterCopy
     preempted: list[Json] = field(default_factory=list)
@@ -54,6 +54,7 @@ class Scheduler:
         await self.copy.change([request for placement in placements for request in deletion(placement.pod)])
 
     async def _create(self, manifests: Sequence[Json]) -> list[Placement]:
+        """Create the pods with a label for this round, and poll until the scheduler has decided about each."""
         if not manifests:
             return []
         round_ = str(next(self._numbers))
@@ -98,7 +99,7 @@ def _named(manifest: Json, name: str, round_: str) -> Json:
 
 
 def _placement(pod: Json) -> Placement | None:
-    """None while the scheduler has not decided, or waits for pods that it has preempted."""
+    """The scheduler's decision. None while it has not decided, or waits for pods that it has preempted."""
     if pod["spec"].get("nodeName"):
         return Placement(pod, node=pod["spec"]["nodeName"])
     scheduled = condition_of(pod, "PodScheduled")
@@ -112,4 +113,5 @@ def _placement(pod: Json) -> Placement | None:
 
 
 def _nominated(pod: Json) -> str:
+    """The node on which the scheduler has preempted pods for this Pending pod; empty if there is none."""
     return "" if pod["spec"].get("nodeName") else str(pod["status"].get("nominatedNodeName", ""))

@@ -13,7 +13,8 @@ from kubectl_upgrade.model.cluster.webhooks import Need
 from kubectl_upgrade.model.unknown import Unknown
 from kubectl_upgrade.world import Cluster
 
-# Whether the creation of its own pods is fatal does not depend on the scheduler.
+# What the run cannot do without, if a webhook that is down intercepts it. The creation of the webhook's own pods is
+# not listed, because that problem does not depend on the scheduler.
 _FATAL = (Need.NODES, Need.LEASES, Need.EVICTIONS, Need.OWN_START)
 
 

@@ -60,7 +60,9 @@ class Workloads:
         return [move for move in moves if move not in finished]
 
     def judged(self, moves: Iterable[Move]) -> list[Move]:
-        """The moves that can be evaluated. The other pods stay where they are in the copy."""
+        """Return the moves that the copy can evaluate, and record why the others cannot be. Those pods stay in
+        place.
+        """
         evaluable = []
         for move in moves:
             effects = self.effects[move.workload]
@@ -102,7 +104,7 @@ class Workloads:
         return any(move not in self.pending for move in waiting)
 
     def record_deadlock(self, moves: Iterable[Move]) -> None:
-        """These pods cannot leave their node, and no other drain can finish."""
+        """Record a deadlock for these pods, which cannot leave their node while no other drain can finish."""
         for move in moves:
             if move.surge:
                 self.pending.remove(move)
@@ -139,6 +141,7 @@ class Workloads:
                 self.effects[move.workload][Effect("not-judged", move.node, reason=reason)] += 1
 
     def _count_as_gone(self, move: Move) -> None:
+        """Mark the pod as gone, and record it if its workload loses its majority or gets a newer template."""
         move.gone = True
         self.rules.count_missing(move, 1)
         serving, stateful_set = self.rules.serving(move.workload), self.rules.stateful_set(move)
@@ -168,6 +171,10 @@ class Workloads:
             move.down = move.gone and move.serves and self.rules.serving(move.workload) <= 0
 
     def _take(self, move: Move, placement: Placement, uncordoned: Sequence[str]) -> None:
+        """Record the scheduler's decision about a replacement. If it is unschedulable, the move joins `pending`.
+
+        `uncordoned`: the nodes that were uncordoned just before this attempt.
+        """
         if placement.unschedulable:
             move.unschedulable = move.unschedulable or placement.unschedulable
             self.pending.append(move)
@@ -189,10 +196,14 @@ class Workloads:
         move.gone = True
 
     def _record_pending(self, move: Move, until: str) -> None:
+        """Record that the replacement was Pending until the node `until` was uncordoned; empty if no uncordon
+        helped.
+        """
         effect = Effect("down" if move.down else "pending", move.node, until, move.unschedulable)
         self.effects[move.workload][effect] += 1
 
     def _preempted(self) -> list[Move]:
+        """Record the pods that the scheduler has preempted since the last call, and return them as moves to replace."""
         victims, self.scheduler.preempted = self.scheduler.preempted, []
         moves = [self.rules.move(pod) for pod in victims if must_move(pod)]
         for move in moves:

@@ -144,7 +144,7 @@ class Conversion:
 
 
 def convert(document: Document) -> Conversion | None:
-    """None unless the document is in v1."""
+    """Convert a v1 document to v2. Returns None for any other document."""
     if not isinstance(document.data, dict) or document.data.get("apiVersion") != API_VERSION:
         return None
     plan: Fields = deepcopy(document.data) | {"apiVersion": "upgrade-cp/v2"}
@@ -171,6 +171,7 @@ def convert(document: Document) -> Conversion | None:
 
 
 def _mappings(parent: Fields, key: str) -> list[Fields]:
+    """The mappings in the list `parent[key]`, ignoring anything malformed. Callers change them in place."""
     items = parent.get(key)
     return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
@@ -198,6 +199,7 @@ def _drop_parallelism(stage: Fields) -> None:
 
 
 def _convert_step(name: str, values: Fields) -> None:
+    """Rename a step's fields in place, and write out the v1 defaults that differ in v2."""
     _rename(values, _RENAMED.get(name, {}))
     if name == "drain-node":
         values.setdefault("unfinishedWork", "evict")
@@ -210,7 +212,10 @@ def _convert_step(name: str, values: Fields) -> None:
 
 
 def _drop_switches(name: str, values: Fields, *, control_planes: bool, workers: bool) -> Iterator[str]:
-    """Remove the fields that are always true in v2. Yields those that are false where that makes a difference."""
+    """Remove, in place, the boolean fields that v2 no longer has because it always behaves as if they were true.
+
+    Yields each one that was false or omitted, if that matters on this stage's control planes or workers.
+    """
     matters = {
         "take-pod-baseline": {"required": True},
         "try-pod": {"everyWorker": True, "final": workers, "controlPlanes": control_planes},
@@ -221,7 +226,10 @@ def _drop_switches(name: str, values: Fields, *, control_planes: bool, workers: 
 
 
 def _without_defaults(value: Any, kind: str) -> Any:
-    """`kind`: a key of _DEFAULTS."""
+    """Return a copy without v1's default values, and with each field under the name that digests use.
+
+    `kind`: the step's name or the key that contains the value, for the lookup in `_DEFAULTS` and `_RENAMED`.
+    """
     if isinstance(value, list):
         return [_without_defaults(item, kind) for item in value]
     if not isinstance(value, dict):

@@ -78,6 +78,7 @@ def _explained(plan: Plan, lines: Iterable[str]) -> Iterator[str]:
 
 
 def _comments(plan: Plan) -> Iterator[str]:
+    """One comment for each hop and each stage, in the order of the file. A hop's comment may be empty."""
     for hop in plan.hops:
         yield hop_comment(hop, staying_pools(plan, hop)) if len(plan.hops) > 1 else ""
         for stage, targets in zip(hop.stages, targets_of_hop(plan, hop), strict=True):

@@ -1,4 +1,8 @@
-"""Records in a plan what its drains and soaks mean for applications, so that a review needs no cluster."""
+"""Records in a plan how it affects applications, so that a review needs no access to the cluster.
+
+A *soak* is the time for which a run watches the cluster after it has upgraded the canary nodes. A canary is *idle* if
+it probably runs no application during that time, so that the soak shows little.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -25,10 +29,12 @@ def outages_of(plan: Plan, facts: Facts) -> Outages:
 
 
 def _drained(plan: Plan, facts: Facts) -> set[str]:
+    """The nodes that are drained, either by the plan or by the controller that replaces their Machine."""
     return nodes_with(plan, DrainNode) | _replaced(plan, facts)
 
 
 def _replaced(plan: Plan, facts: Facts) -> frozenset[str]:
+    """The nodes whose Machines the plan replaces."""
     return facts.machines.replaced(plan.cluster.to) if plan.purpose == "upgrade" and plan.hops else frozenset()
 
 
@@ -42,7 +48,7 @@ def _expected_losses(plan: Plan, facts: Facts) -> ExpectedLosses:
 
 
 def _names(losses: Iterable[Loss]) -> tuple[str, ...]:
-    """Namespaces take the place of more workloads than anybody would read."""
+    """The names of the workloads that lose data, or only their namespaces if the list would be too long to read."""
     names = names_of(losses)
     if len(names) > _MOST_WORKLOADS:
         names = sorted({name.partition("/")[0] for name in names})
@@ -50,7 +56,7 @@ def _names(losses: Iterable[Loss]) -> tuple[str, ...]:
 
 
 def with_applications(plan: Plan, facts: Facts, outages: Outages) -> Plan:
-    """A plan that evicts no pod and has no empty soak records nothing."""
+    """Return the plan with its `applications` section, or unchanged if it drains no node and has no idle canary."""
     applications = Applications(idle_canaries=tuple(dict.fromkeys(_idle_canaries(plan, facts))))
     if not _drained(plan, facts):
         return replace(plan, applications=applications) if applications.idle_canaries else plan
@@ -75,7 +81,7 @@ def soaks_of(plan: Plan) -> Iterator[tuple[Stage, list[Worker]]]:
 
 
 def is_emptied_by_drain(stage: Stage, canaries: Sequence[Worker]) -> bool:
-    """A second canary's drain would move pods back to the first."""
+    """Whether the stage drains its only canary. With several, a later drain can move pods to an earlier canary."""
     return bool(stage.steps_of(DrainNode)) and len(canaries) == 1
 
 

@@ -1,5 +1,7 @@
-"""Assembles the parts that upgrade and rollback plans share: the settings of a hop's order, and everything around the
-hops.
+"""Assembles the parts that upgrade and rollback plans share.
+
+`Basis.order` creates an *order*, the object that builds the stages of one hop (order/base.py). `assemble_plan` builds
+the rest of the plan around the finished hops.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -121,7 +123,7 @@ def assemble_plan(basis: Basis, way: tuple[Version, Version], hops: tuple[Hop, .
 
 
 def _excluded_workers(basis: Basis, *, rollback: bool) -> tuple[str, ...]:
-    """Nodes of Machines do not count, because their controllers replace them anyway."""
+    """The names of the workers that the plan leaves out, except those that belong to a Machine."""
     left_out = left_out_of(basis.facts, basis.options.selection, rollback=rollback)
     return tuple(sorted(map(visible, left_out - basis.facts.machines.owners.keys()), key=natural_sort_key))
 

@@ -1,7 +1,9 @@
 """Tells the checks what a plan does. No other module builds a CheckContext.
 
-`apply` asks the steps, because a user may have edited them. `plan` asks the options, and then the steps of a draft,
-because its final steps depend on the results of the checks. For an unedited plan, both must agree:
+`apply` derives the context from the plan's steps, because a user may have edited them. `plan` derives it from the
+options and from the steps of a draft, because the final steps depend on the results of the checks.
+
+For an unedited plan, both contexts must be equal.
 tests/engine/test_same_findings.py compares them field by field, so set a new field in `with_steps_of` or in both.
 """
 
@@ -139,6 +141,7 @@ def _has_only_workers_left(facts: Facts, target: Version, left_out: frozenset[st
 
 
 def _cleans_up(plan: Plan) -> bool:
+    """Whether every hop has a clean-up step on every control plane."""
     cleaned = {
         (hop.to, target.name)
         for hop, stage, targets in stages_of(plan)
@@ -149,7 +152,7 @@ def _cleans_up(plan: Plan) -> bool:
 
 
 def _caps_of_options(options: Options, facts: Facts, left_out: frozenset[str]) -> dict[str, int]:
-    """The longest that the drain of each node may wait."""
+    """Node → the longest that its drain may wait, in seconds, according to the options."""
     window = options.pool_options.window
     caps = {node.name: drain_cap_seconds(options.drain_seconds, window) for node in facts.control_planes}
     for pool, nodes in members_of(facts, options.label_pools, left_out).items():
@@ -159,6 +162,7 @@ def _caps_of_options(options: Options, facts: Facts, left_out: frozenset[str]) -
 
 
 def _caps_of_plan(plan: Plan) -> dict[str, int]:
+    """Node → the longest that its drain may wait, in seconds. Of several drains, the shortest limit counts."""
     caps: dict[str, int] = {}
     for _, stage, targets in stages_of(plan):
         for drain in stage.steps_of(DrainNode):
@@ -169,11 +173,16 @@ def _caps_of_plan(plan: Plan) -> dict[str, int]:
 
 
 def _above_shortest(caps: Mapping[str, int]) -> dict[str, int]:
+    """The nodes whose drains may wait longer than the shortest limit, with their own limits."""
     shortest = min(caps.values(), default=0)
     return {node: cap for node, cap in caps.items() if cap > shortest}
 
 
 def _with_rollouts(context: CheckContext, facts: Facts, skipped: frozenset[str]) -> CheckContext:
+    """Add the workers that belong to Machines and, in an upgrade, those that the plan replaces.
+
+    `skipped`: the result of `_skipped_rollouts`.
+    """
     owned = frozenset(node.name for node in facts.workers if node.name in facts.machines.owners)
     if context.rollback or context.same_version:
         return replace(context, machine_nodes=owned)
@@ -182,7 +191,7 @@ def _with_rollouts(context: CheckContext, facts: Facts, skipped: frozenset[str])
 
 
 def _skipped_rollouts(plan: Plan, facts: Facts) -> frozenset[str]:
-    """The uids of the objects that could be upgraded, but that no stage of the plan upgrades."""
+    """The uids of the objects that manage Machines and could be upgraded, but that no stage of the plan upgrades."""
     machines, to = facts.machines, plan.cluster.to
     behind = {group.uid for group in machines.groups if not group.paused and group.is_behind(to)}
     behind |= {

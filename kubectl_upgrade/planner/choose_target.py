@@ -1,4 +1,7 @@
-"""Chooses the versions that the user did not specify: the newest ones that all control planes can install."""
+"""Chooses the versions that the user did not specify: the newest ones that all control planes can install.
+
+A `line` is a minor version, such as `v1.35`. A node's *offers* are the versions that it can install.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -68,7 +71,10 @@ def choose_target(facts: Facts, offers: Mapping[str, Maybe[Offers]], requested: 
 
 
 def _require_upgradable_in_place(facts: Facts) -> None:
-    """Raise PreflightError if no version would help. Such control planes often cannot list any version either."""
+    """Raise PreflightError if the control planes are managed by a controller, or have an unsupported operating system.
+
+    Such nodes often cannot list any version either, and this is the more useful error.
+    """
     context = CheckContext(facts.kubeadm_config.kubernetes_version)
     control_planes = facts.without(frozenset(node.name for node in facts.workers))
     for check in (managed_control_plane, os_supported):
@@ -85,6 +91,7 @@ def _require_upgradable_in_place(facts: Facts) -> None:
 
 
 def _newest_offered(offers: Mapping[str, Maybe[Offers]], current: Version, line: str, reason: str) -> Choice:
+    """Choose the newest patch of `line` that all control planes can install, or `current` if there is no newer one."""
     known = _known(offers, line)
     if line == current.line and max(frozenset.intersection(*known.values()), default=current) <= current:
         why = f"target {current}: the cluster is already at the newest {line} that every control plane can install"
@@ -204,6 +211,7 @@ def _lacking(known: Mapping[str, frozenset[Version]], target: Version) -> Iterat
 
 
 def _offered(offers: Mapping[str, Maybe[Offers]], known: Mapping[str, frozenset[Version]], line: str) -> Iterator[str]:
+    """For an error message: one line per node, with its newest patch of this minor version or why it has none."""
     for name, versions in known.items():
         offered = offers[name]
         why = offered.why_not(line) if isinstance(offered, Offers) else ""

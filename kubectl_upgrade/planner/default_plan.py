@@ -85,6 +85,7 @@ def default_plan(plan: Plan) -> DefaultPlan:
 
 
 def _variants(plan: Plan) -> Iterator[str]:
+    """Describe the plan's non-default options for `DefaultPlan.variants`."""
     if plan.excluded_workers:
         yield f"workers are excluded: {some_of(plan.excluded_workers)}"
     if plan.undrained:
@@ -179,7 +180,7 @@ def _maintenance_hops(plan: Plan, *, drains_all: bool) -> tuple[Hop, ...]:
 
 
 def maintenance_in(plan: Plan) -> Maintenance | None:
-    """What the plan does to the operating system of its nodes."""
+    """What the plan does to the operating system of its nodes; None if it has no update or reboot step."""
     updates, reboots = plan.steps_of(InstallUpdates), plan.steps_of(RebootStep)
     if not updates and not reboots:
         return None
@@ -214,7 +215,7 @@ def _canaries(plan: Plan, pool: str = "") -> int:
 
 
 def _label_pools(plan: Plan) -> tuple[LabelPool, ...]:
-    """If the user has named the pools, each has its own number of canary nodes."""
+    """Reconstruct the user's pools with their numbers of canary nodes. Empty if all pools have default names."""
     if all(re.fullmatch(rf"{WORKERS}(-[0-9]+)?", pool.name) for pool in plan.pools):
         return ()
     return tuple(

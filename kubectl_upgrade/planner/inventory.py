@@ -19,6 +19,7 @@ from kubectl_upgrade.planner.options import LabelPool
 from kubectl_upgrade.planner.pools.label_pools import members_of
 from kubectl_upgrade.text.formatting import natural_sort_key
 
+# (running kubelet, installed kubelet, other binaries, package family, patches, runs etcd, needs a drain) → the workers
 type _Groups = dict[tuple[Version, Version, Version, str, str, bool, bool], list[NodeObject]]
 
 
@@ -128,7 +129,11 @@ def _numbered(name: str, groups: _Groups) -> list[Pool]:
 
 
 def _programs(facts: Facts, node: NodeObject, way: tuple[Version, Version]) -> Version:
-    """The version of binaries that a stopped run left unchanged on an upgraded node; otherwise the kubelet's."""
+    """The version for `Pool.programs`: that of the node's binaries which is furthest from the target.
+
+    A run that stopped may have replaced the kubelet, but not the other binaries. If the kubelet is not at the target,
+    or the plan keeps the version, this returns the kubelet's version.
+    """
     start, to = way
     if node.kubelet != to or start == to:
         return node.kubelet
@@ -187,6 +192,7 @@ def entry_of(deployment: DeploymentObject) -> MachineDeployment | None:
 
 
 def _older_kubelet(version: Version, groups: tuple[DeploymentObject, ...]) -> Version | None:
+    """The oldest kubelet in the MachineDeployments that are not paused; None if none is older than `version`."""
     kubelets = (kubelet for group in groups if not group.paused for kubelet in group.kubelets.values())
     return min((kubelet for kubelet in kubelets if kubelet < version), default=None)
 

@@ -90,7 +90,10 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
 
 
 def _with_drains(basis: Basis, hop: Hop) -> Hop:
-    """Call this after `_maintained`: a node is maintained only once, in the drain that it has anyway."""
+    """Add drains for the nodes on which a restart of the kubelet would fail pods.
+
+    Call this after `_maintained`, which would otherwise add the maintenance steps to these drains too.
+    """
     facts, options = basis.planned_facts, basis.options
     order = basis.order(BaseOrder, (hop.from_, hop.to))
     shrinking = shrinking_in_reconfiguration(facts) if hop.is_maintenance else shrinking_in_upgrade(facts, hop.to)
@@ -139,6 +142,7 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
 
 
 def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries) -> tuple[Hop, ...]:
+    """The hops of an upgrade from `start` to `target`. Empty if everything is already at the target."""
     facts, options, check_results = basis.facts, basis.options, basis.check_results
     control_planes, pools = basis.control_planes, basis.pools
     versions = _on_control_planes(facts)
@@ -186,10 +190,15 @@ def minors_to_choose(facts: Facts, target: Version, via: Sequence[Version]) -> t
 
 
 def starting_version(facts: Facts, target: Version) -> Version:
-    """The version at which the first hop starts: the oldest version in kubeadm-config or of an API server, so that an
-    incomplete hop is completed. If all of those are at the target, it is the oldest version of the kubelets, the other
-    Kubernetes binaries on nodes, and kube-proxy. API servers that emulate the previous minor version are also in an
-    incomplete hop: unless it is completed, they would be two minor versions behind the next API servers.
+    """Return the version at which the first hop starts.
+
+    Usually this is the oldest version in kubeadm-config or of an API server, so that an incomplete hop is completed.
+
+    If all of those are at the target, it is the oldest version of the kubelets, the other Kubernetes binaries on nodes,
+    and kube-proxy.
+
+    If API servers still emulate the previous minor version, it is a release of that minor version. Unless that hop is
+    completed, they would be two minor versions behind the next API servers.
     """
     oldest = min(_on_control_planes(facts))
     if oldest == target:
@@ -204,5 +213,6 @@ def starting_version(facts: Facts, target: Version) -> Version:
 
 
 def _on_control_planes(facts: Facts) -> list[Version]:
+    """The version in kubeadm-config, and those of all API servers."""
     apiservers = [component_version(facts, node, "kube-apiserver") for node in facts.control_planes]
     return [facts.kubeadm_config.kubernetes_version, *apiservers]

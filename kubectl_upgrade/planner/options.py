@@ -71,7 +71,10 @@ class LabelPool:
 
 
 def drain_cap_seconds(typed: int | None, window: Window | None) -> int:
-    """The longest that a drain may wait. An extension leaves half of a maintenance window for the other steps."""
+    """The longest that a drain may wait, including the time by which pods can extend its default timeout.
+
+    `typed`: the user's fixed timeout, if any. The extension leaves half of a maintenance window for the other steps.
+    """
     return typed or (
         max(DRAIN_SECONDS, min(DRAIN_CAP_SECONDS, int(window.seconds) // 2)) if window else DRAIN_CAP_SECONDS
     )

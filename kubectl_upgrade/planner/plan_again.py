@@ -62,7 +62,7 @@ _NEXT_LINE = "\n      "
 def plan_again(
     plan: Plan, *, reached: Version | None = None, exclude: Collection[str] = (), all_workers: bool = False
 ) -> str:
-    """The command, followed by a line for each thing that the operator has to add to it.
+    """Return the command that makes this plan again, followed by a line for each thing that the operator must add.
 
     `reached`: what all API servers run. `exclude`: more workers to leave out. `all_workers`: leave none out.
     """
@@ -89,7 +89,10 @@ def plan_again(
 
 
 def _recorded_choices(origin: str, name: str) -> list[Choice] | None:
-    """None unless the header has a whole command of this name, with nothing but known flags."""
+    """Parse the flags from the header's `... with: kubectl upgrade-cp plan --to v1.35.4 --surge`.
+
+    Returns None unless the header has a complete command of this name, with only known flags.
+    """
     _, is_recorded, arguments = f"{origin} ".partition(f"with: kubectl upgrade-cp {name} ")
     try:
         choices = list(_choices(iter(shlex.split(arguments))))
@@ -101,7 +104,10 @@ def _recorded_choices(origin: str, name: str) -> list[Choice] | None:
 
 
 def _choices(words: Iterator[str]) -> Iterator[Choice]:
-    """Raises ValueError for a word that `plan` does not write, such as the `...` of a header that was too long."""
+    """Pair each flag with its value. A positional version becomes `--to`.
+
+    Raises ValueError for a word that `plan` does not write, such as the `...` of a header that was too long.
+    """
     for word in words:
         if word.removesuffix("=false") in SWITCHES:
             yield (word,)
@@ -115,6 +121,7 @@ def _choices(words: Iterator[str]) -> Iterator[Choice]:
 
 
 def _is_confirmed(plan: Plan, flag: str, value: str = "") -> bool:
+    """Whether the flag may be copied: its value is safe to paste, and the plan's body shows any risk as accepted."""
     # a value must not look like a flag, or be a place where a terminal's line is wrapped
     if value.startswith("-") or shlex.quote(value).endswith((",", ".", ":")) or len(value) > _LONGEST_VALUE:
         return False
@@ -130,7 +137,7 @@ def _is_confirmed(plan: Plan, flag: str, value: str = "") -> bool:
 
 
 def _is_passed(plan: Plan, reached: Version, flag: str, value: str = "") -> bool:
-    """Whether the flag is about a hop that the control planes have behind them. `plan` would refuse it."""
+    """Whether the flag refers to a hop that the control planes have completed. `plan` would refuse it."""
     if flag == "--via":
         return Version.parse(value) <= reached
     return flag == "--two-step" and reached.line == plan.cluster.to.line

@@ -138,10 +138,11 @@ class RollbackOrder(BaseOrder):
     """the control plane that holds the endpoint's virtual IP, if there is one"""
 
     def rollback_stages(self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...]) -> tuple[Stage, ...]:
-        """First kubeadm's ConfigMaps and the add-ons, then workers, then control planes: neither kubelets nor
-        kube-proxy may be newer than an API server. Without `one_restart`, the kubelets of control planes go first, too.
+        """Return the stages of the rollback. `pools`: those with newer kubelets.
 
-        `pools`: those with newer kubelets.
+        kubeadm's ConfigMaps and the add-ons are restored first, then workers, then control planes, because neither
+        kubelets nor kube-proxy may be newer than an API server. Without `one_restart`, the kubelets of control planes
+        are also rolled back before any static pod.
         """
         nodes = tuple(node.name for node in control_planes)
         backwards = tuple(sorted(nodes, key=lambda name: (name in self.last, -nodes.index(name))))
@@ -223,7 +224,7 @@ class RollbackOrder(BaseOrder):
 
 
 def _etcd_order(tag: str) -> tuple[bool, Version]:
-    """Lower versions come first, and a tag without a version before them all."""
+    """A sort key for etcd tags. Lower versions come first, and a tag without a version before them all."""
     version = etcd_version(tag)
     return version is not None, version or Version(0, 0, 0)
 

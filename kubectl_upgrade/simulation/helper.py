@@ -1,4 +1,7 @@
-"""Simulates node/helper.sh, for upgrades and repairs: a node's fence, and the units that run its actions."""
+"""Simulates node/helper.sh, for upgrades and repairs: a node's fence, and the units that run its actions.
+
+A *fence* names the run that holds the node, and its epoch. The node refuses changes from a client with another fence.
+"""
 
 import asyncio
 import re
@@ -86,7 +89,10 @@ class NodeWithHelper:
         return [*fence, *(unit.summary for _, unit in sorted(self.units.items()))]
 
     def raise_fence(self, fence: Fence) -> bool:
-        """Returns whether no action is recorded."""
+        """Put this fence on the node, or raise LockedError if another run holds it. Returns whether it has no units.
+
+        A repair may suspend the fence of an unfinished run.
+        """
         if not _RUN.fullmatch(fence.run) or fence.epoch < 1:
             raise UnplannedError(f"{fence} is no fence: a run is 32 hexadecimal digits, epochs begin at 1")
         if self.fence and not _may_replace(self.fence, fence):

@@ -34,6 +34,7 @@ def authority(*words: object) -> tuple[str, str]:
     return pem, f"sha256:{hashlib.sha256(der).hexdigest()}"
 
 
+# DER tags, and then two encoded object identifiers
 _SEQUENCE, _SET, _VERSION, _INTEGER, _UTC_TIME, _UTF8 = 0x30, 0x31, 0xA0, 0x02, 0x17, 0x0C
 _OCTETS, _EXTENSIONS, _DNS_NAME, _IP_ADDRESS = 0x04, 0xA3, 0x82, 0x87
 _COMMON_NAME, _ALTERNATIVE_NAMES = b"\x06\x03\x55\x04\x03", b"\x06\x03\x55\x1d\x11"
@@ -70,6 +71,7 @@ def _host(host: str) -> bytes:
 
 
 def _element(tag: int, content: bytes) -> bytes:
+    """Encode one DER element: its tag, its length and its content."""
     if len(content) >= _SHORT:
         length = len(content).to_bytes((len(content).bit_length() + 7) // 8)
         return bytes((tag, _SHORT + len(length))) + length + content

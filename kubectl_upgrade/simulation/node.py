@@ -269,8 +269,9 @@ class Node(NodeWithHelper):
     cuts: int = 0
     """how often all ssh connections to it were lost"""
     heartbeat_lost: float | None = None
-    """when its kubelet last reached an API server; None: it still does"""
+    """since when its kubelet's heartbeats have been missing; None while they arrive"""
     bundle: bool = False
+    """this tool's scripts are installed"""
     lacks: set[str] = field(default_factory=set)
     """versions and etcd tags that this node's mirrors do not offer yet"""
     updates: tuple[str, ...] = OS_UPDATES
@@ -287,6 +288,7 @@ class Node(NodeWithHelper):
     uploads: set[str] = field(default_factory=set)
     """the paths of the files that it has received"""
     prepared_version: str = ""
+    """the version of its last control plane trial, if `prepare` ran that; otherwise empty"""
     passed_trial: PassedTrial | None = None
     fetched: set[Version] = field(default_factory=set)
     """versions whose packages were downloaded"""

@@ -163,6 +163,7 @@ def _make_control_plane(cluster: ModelCluster, node: Node, version: Version) -> 
 
 
 def _pinned(cluster: ModelCluster, entry: ControlPlane) -> Node:
+    """Create a control plane node in the state that its entry in the plan records."""
     versions = entry.versions
     node = new_node(cluster.seed, entry.name, entry.address, versions.kubelet, versions.apiserver)
     node.host_key = entry.host_key

@@ -1,4 +1,4 @@
-"""Applies the rule for local data immediately before a drain or a rollout, and journals what its pods lose."""
+"""Checks, just before a drain or a rollout, that the plan accepts the loss of its pods' local data, and journals it."""
 
 from collections.abc import Mapping, Sequence
 
@@ -25,7 +25,7 @@ class UnacceptedLossError(StepError):
 
 
 async def check_drain(context: StepContext, on_node: Sequence[Json]) -> list[Loss]:
-    """What the eviction of these pods takes. Raises UnacceptedLossError unless the plan accepts all of it."""
+    """Return the local data that evicting these pods loses. Raises UnacceptedLossError unless the plan accepts it."""
     pods = [moving_pod(pod, ()) for pod in on_node]
     volumes = await context.replicas.immovable.current_volumes({claim for pod in pods for claim in pod.claims})
     known = {} if isinstance(volumes, Unknown) else volumes

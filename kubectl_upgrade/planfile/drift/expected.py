@@ -46,7 +46,10 @@ class Expected:
 
 
 def expected_state(plan: Plan, entry: ControlPlane, progress: Progress) -> Expected:
-    """Replay the node's steps in order. Completed steps have changed their fields, and the next step may have."""
+    """Return the values that this control plane may have now, by replaying its steps in order.
+
+    Completed steps have changed their fields, and the next step may have.
+    """
     versions = entry.versions
     expected = Expected(
         {
@@ -83,7 +86,10 @@ def changed_in_turn(plan: Plan, progress: Progress) -> frozenset[str]:
 
 
 def _move(expected: Expected, pin: str, step: Step, *, exclusive: bool) -> None:
-    """Allow the value that a step sets, and only that if `exclusive`. A repository for all minors (`none`) stays."""
+    """Add the value that the step sets to `expected.allowed[pin]`, or replace the others if `exclusive`.
+
+    `pin` is a field that the plan records. A repository for all minor versions (`none`) never changes.
+    """
     if pin == "repository" and expected.allowed[pin] == ("none",):
         return
     version: Version = step.version  # type: ignore[attr-defined]  # every step that changes these pins has one
@@ -105,7 +111,7 @@ def etcd_before_hop(plan: Plan, node: ControlPlane, hop: Hop) -> Version | None:
 
 
 def objects_restored(plan: Plan, progress: Progress) -> Literal["no", "perhaps", "yes"]:
-    """Has the run restored kubeadm's objects from a backup?"""
+    """Whether this rollback has restored kubeadm's ConfigMaps and add-ons; `perhaps` if that may be in progress."""
     if not plan.is_rollback:
         return "no"
     for hop, stage, targets in stages_of(plan):

@@ -81,6 +81,10 @@ def _why_skipped(
     now: tuple[str, Version | None, str] | None,
     changed: frozenset[str],
 ) -> str:
+    """Why the plan can no longer upgrade this object; empty if it can.
+
+    `now`: the object's uid, its version, and what pauses it; None if it is missing from the facts.
+    """
     started = Managed.of(entry).name in changed
     if isinstance(entry, MachineDeployment) and entry.topology:
         clusters = (cluster for cluster in plan.cluster_topologies if Managed.of(cluster).name in changed)

@@ -49,7 +49,10 @@ class Edits(NamedTuple):
 
 
 def find_edits(plan: Plan, file: bytes) -> Edits | None:
-    """`file`: the bytes that the plan was read from. None if its trailer is missing or unreadable."""
+    """Return the plan's edits, or None if its trailer is missing or unreadable.
+
+    `file`: the bytes that the plan was read from. The trailer is the comment at their end (trailer.py).
+    """
     text, fields = yaml_text(file), encode(plan)
     if original := read_original(plan, text):
         facts = facts_of(fields)
@@ -74,6 +77,7 @@ def _copied_parts(plan: Plan) -> dict[str, Any]:
 
 
 def _edits(was: Mapping[str, object], now: Mapping[str, object]) -> Iterator[Edit]:
+    """Compare two mappings of part → value. Also report it if the stages that both have are in another order."""
     yield from (Edit(part, how) for part, how in _differences(was, now))
     before, after = ([part for part in one if "/" in part and part in other] for one, other in ((was, now), (now, was)))
     if before != after:

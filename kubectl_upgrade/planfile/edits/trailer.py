@@ -91,6 +91,7 @@ def read_original(plan: Plan, text: str) -> Original | None:
 
 
 def _with_checksums(plan: Plan, words: tuple[str, ...]) -> Original:
+    """Sort the trailer's checksums, which have the form of `_Checksum`, into the fields of an Original."""
     checksums: dict[str, str] = {}
     entries: dict[str, dict[str, str]] = {}
     pools: dict[str, str] = {}

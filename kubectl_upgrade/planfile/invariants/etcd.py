@@ -130,6 +130,7 @@ def etcd_moves_a_little(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _members(resolved: ResolvedPlan, hop: ResolvedHop, tag: str) -> Iterator[Problem]:
+    """Check the members that this hop upgrades to `tag`: each is older, pulls it, and is replaced exactly once."""
     wanted = etcd_version(tag)
     pulled = [node.name for stage, _, _ in hop.steps(PullEtcd) for node in stage.control_planes]
     moved: list[str] = []

@@ -155,7 +155,7 @@ def skipped_clean_ups_are_made_up(resolved: ResolvedPlan) -> Iterator[Problem]:
 
 
 def _hops_for_control_planes(resolved: ResolvedPlan) -> Iterator[ResolvedHop]:
-    """The hops of an upgrade, except one that leaves control planes alone which are already at its version."""
+    """The hops that must run kubeadm: all but those that change no control plane because all are already upgraded."""
     for hop in resolved.upgrading_hops:
         changes = any(stage.control_planes and not stage.stage.is_non_disruptive for stage in hop.stages)
         if changes or not are_upgraded(resolved.plan.control_planes, hop.hop.to):

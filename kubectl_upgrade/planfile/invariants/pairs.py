@@ -71,7 +71,7 @@ def _followers(stage: ResolvedStage, step: Step, settled: tuple[type[Step], ...]
 
 
 def _verifies_kubelet(step: Step) -> bool:
-    """The same kubelet starts again, and the step's own action waits for it, or for the static pods that it starts."""
+    """Whether the step restarts an unchanged kubelet and itself waits for it or its static pods."""
     waits = restarts_static_pods(step) or isinstance(step, KubeletViaEndpoint | KubeletViaOwnApiserver)
     return waits and not starts_changed_kubelet(step)
 
@@ -142,6 +142,7 @@ def _runs_already(stage: ResolvedStage, index: int) -> bool:
 
 
 def _followed(stage: ResolvedStage, index: int, follower: type[Step]) -> bool:
+    """Whether a `follower` comes after the step at `index`, before the next uncordon-node or unmark-node."""
     if issubclass(follower, RebootStep):
         follower = RebootStep  # any reboot will do
     for planned in stage.stage.steps[index + 1 :]:
@@ -153,5 +154,6 @@ def _followed(stage: ResolvedStage, index: int, follower: type[Step]) -> bool:
 
 
 def _within(stage: ResolvedStage, index: int, opener: type[Step]) -> bool:
+    """Whether the step at `index` is between an `opener` and its counterpart in `_PAIRS`."""
     before = [type(planned.step) for planned in stage.stage.steps[:index]]
     return before.count(opener) > before.count(_PAIRS[opener])

@@ -12,7 +12,7 @@ from kubectl_upgrade.steps.traits import restarts_kubelet
 
 
 def kubelet_restarts(plan: Plan) -> KubeletRestarts:
-    """A reboot, and a restart of system services, also count."""
+    """Node → the restarts of its kubelet, in order. A reboot, and a restart of system services, also count."""
     running = kubelet_versions(plan)
     restarts = defaultdict[str, tuple[KubeletRestart, ...]](tuple)
     for hop, stage, targets in stages_of(plan):

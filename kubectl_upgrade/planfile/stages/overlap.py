@@ -1,6 +1,6 @@
 """Finds the step of the previous stage during which the nodes of a stage with prepareAhead may prepare.
 
-They use a step of the previous stage that mostly waits, and during which every etcd member runs. While one member is
+That must be a step that mostly waits, and during which every etcd member runs. While one member is
 stopped, each write needs the disks of all others in a cluster of three, so no control plane installs packages then.
 """
 

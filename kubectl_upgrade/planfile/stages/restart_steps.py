@@ -11,7 +11,7 @@ from kubectl_upgrade.steps.traits import restarts_anything
 
 
 def steps_of_restart(stage: Stage) -> tuple[PlannedStep, ...]:
-    """From the first restart after the drain, up to the uncordon. Without a drain, up to the end of the stage."""
+    """The steps from the first restart after the drain up to the uncordon; without a drain, to the end of the stage."""
     kinds, steps = [type(planned.step) for planned in stage.steps], stage.steps
     if DrainNode in kinds and UncordonNode in kinds:
         steps = steps[kinds.index(DrainNode) : kinds.index(UncordonNode) + 1]

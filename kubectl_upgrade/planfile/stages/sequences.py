@@ -1,6 +1,6 @@
-"""Sequences: stages on control planes that a maintenance window starts together and never interrupts.
+"""Groups the stages on control planes into *sequences*, which a maintenance window starts whole and never interrupts.
 
-Between two of them, the control planes have one version and one configuration, so the cluster can safely wait for days.
+Between two sequences, the control planes have one version and one configuration, so the cluster can wait for days.
 """
 
 from collections.abc import Iterator, Sequence
@@ -64,7 +64,10 @@ def window_seconds_needed(stage: Stage, sequence: StageSequence | None) -> int:
 
 
 def _only_prepares(stage: Stage) -> bool:
-    """Backups, trials and forecasts do not count, because they should be recent when the first node changes."""
+    """Whether the stage is non-disruptive and may run long before the first node changes.
+
+    Backups, trials and forecasts do not count, because they should be recent by then.
+    """
     return stage.is_non_disruptive and not stage.steps_of(BackupEtcd, TryControlPlane, ForecastDrains)
 
 

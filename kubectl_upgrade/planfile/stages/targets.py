@@ -108,7 +108,10 @@ def nodes_at_once(stage: Stage, targets: Sequence[Target]) -> int:
 
 
 def _managed(plan: Plan, hop: Hop, chosen: str) -> tuple[Managed, ...]:
-    """Objects below the hop's version. MachineDeployments of a topology are left out: they follow their Cluster."""
+    """The MachineDeployments or Clusters that are older than the hop's version.
+
+    MachineDeployments of a topology are left out, because they get their version from their Cluster.
+    """
     entries: tuple[MachineDeployment | ClusterTopology, ...] = plan.cluster_topologies
     if chosen == "machineDeployments":
         entries = tuple(entry for entry in plan.machine_deployments if not entry.topology)

@@ -108,7 +108,7 @@ def _excluded(plan: Plan) -> str:
 
 
 def _coverage(plan: Plan, *kinds: type[Step], nodes: int) -> str:
-    """A remark if these steps run on fewer than this many nodes."""
+    """` (only on 3 of 5 nodes)` if these steps run on fewer than `nodes` nodes; otherwise empty."""
     count = len(nodes_with(plan, *kinds))
     return f" (only on {count} of {nodes} nodes)" if count < nodes else ""
 
@@ -149,6 +149,7 @@ def _maintenance(plan: Plan) -> Iterator[str]:
 
 
 def _api(plan: Plan) -> str:
+    """The row that says whether the API stays available while control planes restart."""
     restarts = Counter(
         target.name
         for _, stage, targets in stages_of(plan)
@@ -271,7 +272,7 @@ def _rollback(plan: Plan) -> str:
 
 
 def _data_after_rollback(plan: Plan) -> str:
-    """Only the trial finds objects that the older API server cannot read."""
+    """Say what happens to data written since the upgrade. Only a trial finds what the older API server cannot read."""
     trials = plan.steps_of(TryControlPlane)
     if not trials:
         return "data written since the upgrade may be lost, because no trial checks it"

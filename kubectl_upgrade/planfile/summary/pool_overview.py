@@ -10,7 +10,7 @@ from kubectl_upgrade.text.formatting import duration, several, some_of
 
 
 def pool_rows(plan: Plan) -> dict[str, str]:
-    """One row for each pool, in the order of their upgrade. None if the other rows say all about the only pool."""
+    """One row for each pool, in the order of their upgrade. Empty for a single pool that the other rows describe."""
     # pool → the version of a hop → its stages there
     described: dict[str, dict[str, list[str]]] = {}
     has_own_limits = not _drains_are_alike(plan)
@@ -56,7 +56,7 @@ def _stage(stage: Stage, targets: Sequence[Target]) -> Iterator[str]:
 
 
 def _over_hops(hops: dict[str, list[str]]) -> str:
-    """Name the hops only if they treat the pool differently."""
+    """Join the descriptions of a pool's stages. The hops are named only if they treat the pool differently."""
     texts = {version: ", then ".join(stages) for version, stages in hops.items()}
     if len(set(texts.values())) == 1:
         return next(iter(texts.values()))
@@ -64,7 +64,7 @@ def _over_hops(hops: dict[str, list[str]]) -> str:
 
 
 def _drains_by_pool(plan: Plan) -> dict[str, list[DrainNode]]:
-    """The drains of stages that are not for a pool have the empty name."""
+    """Pool name → its drain steps. Those of stages that do not target a pool are under the empty name."""
     drains: dict[str, list[DrainNode]] = {}
     for stage in (stage for hop in plan.hops for stage in hop.stages):
         pool = stage.targets.pool if isinstance(stage.targets, PoolTargets) else ""
@@ -84,7 +84,7 @@ def _drains_are_alike(plan: Plan) -> bool:
 
 
 def drain_timeouts(plan: Plan) -> str:
-    """`timeout 15 min`, for a plan with drains. It says nothing about all nodes that holds only for some."""
+    """Describe the timeouts of a plan with drains: `timeout 15 min`. If they differ, refer to the pools' rows."""
     drains = plan.steps_of(DrainNode)
     if _drains_are_alike(plan):
         # control planes are never skipped

@@ -51,7 +51,7 @@ _MIN_AT_ONCE = 2
 
 
 def only_if(wanted: object, *steps: Step) -> tuple[PlannedStep, ...]:
-    """Steps that only some upgrades need. A stage without steps is omitted from the plan."""
+    """Return these steps if `wanted` is true, and otherwise none. A stage without steps is omitted from the plan."""
     return planned_steps(*steps) if wanted else ()
 
 
@@ -115,11 +115,15 @@ class BaseOrder:
         return self.to < self.from_
 
     def _drains(self, control_planes: tuple[ControlPlane, ...]) -> bool:
+        """Whether this hop drains the control plane nodes."""
         new_minor = any(needs_drain(node.versions.kubelet, self.to) for node in control_planes)
         return self._must_drain(control_planes, new_minor=new_minor)
 
     def _must_drain(self, nodes: Sequence[ControlPlane | PoolNode], *, new_minor: bool) -> bool:
-        """A kubelet of a new minor version needs a drain. restart_drains.py adds those that depend on the pods."""
+        """Whether these nodes are drained. `new_minor`: their kubelets change to another minor version.
+
+        restart_drains.py later adds the drains that depend on a node's pods.
+        """
         return self.drains_all or (new_minor and not self.skips_drains(nodes))
 
     def skips_drains(self, nodes: Iterable[ControlPlane | PoolNode]) -> bool:

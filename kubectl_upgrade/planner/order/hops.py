@@ -55,12 +55,14 @@ def unchosen_minors(target: Version, start: Version, newest: Version, via: Seque
 
 
 def _stops(target: Version, start: Version, newest: Version, via: Sequence[Version]) -> tuple[Version, ...]:
+    """The versions of `via` and the target, sorted. `newest` is included if no other release of its minor is chosen."""
     chosen = {*via, target}
     begun = start < newest < target and newest.line not in {start.line, *(version.line for version in chosen)}
     return tuple(sorted(chosen | {newest} if begun else chosen))
 
 
 def _unchosen(start: Version, way: Sequence[Version]) -> tuple[str, ...]:
+    """The minor versions that this sequence of versions skips."""
     return tuple(
         f"v{before.major}.{minor}"
         for before, after in pairwise((start, *way))
@@ -94,6 +96,7 @@ def hops_of(
 def _hops(
     orders: Sequence[Order], control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...], managed: ManagedEntries
 ) -> tuple[Hop, ...]:
+    """Build one hop per order, keeping track of the kubelet versions that each hop leaves for the next."""
     made = []
     for own, following in zip_longest(orders, (later.to for later in orders[1:])):
         to = own.to
@@ -111,7 +114,10 @@ def _hops(
 
 
 def _is_upgraded_in_hop(pool: Pool, order: Order, following: Version | None) -> bool:
-    """Whether this hop upgrades the pool. The last hop also completes nodes that a stopped run left unfinished."""
+    """Whether this hop upgrades the pool. `following`: the next hop's version, or None in the last hop.
+
+    The last hop also completes nodes that a stopped run left unfinished.
+    """
     oldest = min(kubelets_of(pool))
     if oldest < order.to:
         if order.skips_drains(pool.nodes):

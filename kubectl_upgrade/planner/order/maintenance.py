@@ -111,6 +111,8 @@ def _names(stage: Stage) -> set[str]:
 
 
 def _preparing(maintenance: Maintenance, nodes: int) -> Iterator[Stage]:
+    """The stages that download updates and containerd on all nodes."""
+
     def stage(name: str, *steps: Step) -> Stage:
         return on_all_nodes(name, nodes, planned_steps(*steps))
 
@@ -136,6 +138,7 @@ def _steps(maintenance: Maintenance) -> Iterator[Step]:
 
 
 def _maintained(stage: Stage, maintenance: Maintenance, members: int) -> Iterator[PlannedStep]:
+    """The stage's steps, with the maintenance steps inserted after its drain."""
     for index, entry in enumerate(stage.steps):
         yield entry
         if isinstance(entry.step, DrainNode):

@@ -17,9 +17,13 @@ from kubectl_upgrade.steps.traits import installs_kubelet, restarts_kubelet, sta
 def with_restart_drains(
     hop: Hop, order: BaseOrder, pools: tuple[Pool, ...], rejecting: frozenset[str], shrinking: frozenset[str]
 ) -> Hop:
-    """A pool is drained as a whole. A stage of control plane nodes is divided if only some of them need the drain.
+    """Return the hop with drains added to the stages that would restart these nodes' kubelets under running pods.
 
-    `rejecting`: nodes that need it for every restart. `shrinking`: nodes that need it to get new kubelet settings.
+    `rejecting`: nodes whose kubelet would fail pods after any restart. `shrinking`: nodes on which that happens only
+    when the kubelet starts with new settings.
+
+    A pool is drained as a whole. A stage of control plane nodes is split if only some of them need the drain. If the
+    hop ends up without a drain, its forecast stage is removed.
     """
     by_name = {pool.name: pool for pool in pools}
     stages: list[Stage] = []
@@ -40,7 +44,7 @@ def with_restart_drains(
 
 
 def _divided(stage: Stage, names: tuple[str, ...], needing: frozenset[str], drain: DrainNode) -> Iterator[Stage]:
-    """The nodes keep their order."""
+    """Split the stage into consecutive stages with and without a drain, so that the nodes keep their order."""
     groups = [tuple(group) for _, group in groupby(names, lambda name: name in needing)]
     for number, group in enumerate(groups, 1):
         yield replace(

@@ -1,4 +1,4 @@
-"""The order of an upgrade. `Order.stages` has the whole list."""
+"""Builds the stages of an upgrade hop. `Order.stages` lists them all, in order."""
 
 from dataclasses import dataclass, field
 
@@ -66,9 +66,11 @@ class Order(BaseOrder):
     def stages(
         self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...], managed: ManagedEntries
     ) -> tuple[Stage, ...]:
-        """First all control planes, one at a time, then the workers. That way no kubelet is ever newer than an API
-        server that it reaches through a load balancer (kubernetes/kubeadm#2324). Without `one_restart`, control plane
-        kubelets may use the load balancer too, so they are upgraded after all static pods have been replaced.
+        """Return the hop's stages, without those that have no targets or no steps.
+
+        All control planes are upgraded first, one at a time, then the workers. That way no kubelet is ever newer than
+        an API server that it reaches through a load balancer (kubernetes/kubeadm#2324). Without `one_restart`, control
+        plane kubelets may use the load balancer too, so they are upgraded after all static pods have been replaced.
 
         Unless all control planes are done, kubeadm also runs on those that are already at this version: it is
         idempotent, and completes the hop. Kubelets that are already at this version are skipped.
@@ -163,7 +165,7 @@ class Order(BaseOrder):
     def _dropped_on_nodes(
         self, control_planes: tuple[ControlPlane, ...], pools: tuple[Pool, ...]
     ) -> dict[str, tuple[str, ...]]:
-        """Each node of the hop → the gates that it drops, including those of minors that its kubelet has skipped."""
+        """Node → the feature gates to remove from its files, including those of minors that its kubelet has skipped."""
 
         def since(kubelet: Version, *, control_plane: bool) -> tuple[str, ...]:
             return self.gates.dropped_on_node(min(kubelet, self.from_), self.to, control_plane=control_plane)
@@ -244,5 +246,5 @@ class Order(BaseOrder):
 
     @property
     def _emulated(self) -> str:
-        """The minor that new control planes emulate at first."""
+        """The minor version that new control planes emulate at first; `none` unless this is a two-step upgrade."""
         return self.from_.line if self.two_step else "none"

@@ -1,4 +1,7 @@
-"""Makes the steps that restart a cluster's only API server hold connections."""
+"""Sets `holdConnections` on the steps that restart a cluster's only API server.
+
+With that field, clients wait during the restart instead of having their connections refused.
+"""
 
 from dataclasses import replace
 

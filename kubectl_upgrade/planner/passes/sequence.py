@@ -54,7 +54,7 @@ def complete_plan(plan: Plan, inputs: PassInputs) -> Plan:
 
 
 def _without_idle_limits(plan: Plan, hop: Hop) -> Hop:
-    """A stage without workers need not say how many of them run at a time."""
+    """Remove workersInParallel and workersAtOnce from the stages that have no workers."""
     stages = list(hop.stages)
     for index, targets in enumerate(targets_of_hop(plan, hop)):
         if not any(isinstance(target, Worker) for target in targets):

@@ -9,7 +9,10 @@ from kubectl_upgrade.steps.draining.drain import DrainNode
 
 
 def with_staged_control_planes(hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
-    """A stage that first maintains the drained node is left alone, because that may change the files' inputs."""
+    """Insert prepare-control-plane before each drain that replace-control-plane follows directly.
+
+    A stage with maintenance steps between the two is left alone, because those may change the files' inputs.
+    """
     return tuple(replace(hop, stages=tuple(map(_staged, hop.stages))) for hop in hops)
 
 

@@ -8,7 +8,10 @@ from kubectl_upgrade.steps.software.uploads import UploadFiles
 
 
 def with_uploads(hops: tuple[Hop, ...], digest: str, nodes: int) -> tuple[Hop, ...]:
-    """Start each hop with it. The stage has all nodes, because kube-proxy is also upgraded where the kubelet is not."""
+    """Start each hop with an upload stage, unless `digest` is empty. `nodes` is the cluster's size.
+
+    The stage targets all nodes, because kube-proxy is also upgraded where the kubelet is not.
+    """
     if not digest:
         return hops
 

@@ -12,8 +12,10 @@ from kubectl_upgrade.planfile.stages.sequences import sequences
 def with_window(
     hops: tuple[Hop, ...], window: Window | None, control_planes: Sequence[ControlPlane]
 ) -> tuple[Hop, ...]:
-    """Set the window on each stage of every sequence that changes control planes. That includes the backup and the
-    trial, which should be recent when the first control plane is replaced.
+    """Set the window on the stages that change control planes, and on the others in their sequence.
+
+    A sequence is a series of stages that a window never interrupts (planfile/stages/sequences.py). It includes the
+    backup and the trial, which should be recent when the first control plane is replaced.
     """
     if window is None:
         return hops

@@ -30,12 +30,16 @@ def left_out_of(facts: Facts, selection: Selection, *, rollback: bool = False) -
 
 
 def _off(facts: Facts) -> set[str]:
-    """Workers that are powered off: not Ready, and unreachable over ssh. If all are, something else must be wrong."""
+    """Workers that are powered off: not Ready, and unreachable over ssh.
+
+    Empty if that is true of all workers, because then something else must be wrong.
+    """
     off = {node.name for node in facts.workers if not node.ready and isinstance(facts.hosts.get(node.name), Unknown)}
     return off if len(off) < len(facts.workers) else set()
 
 
 def _test(flag: str, item: str, facts: Facts) -> NodeTest:
+    """Return the test for one value of --select or --exclude, which is a worker's name or a label selector."""
     names = {node.name for node in facts.workers}
     if item in names:
         return lambda node: node.name == item

@@ -1,4 +1,8 @@
-"""Chooses the backups that a rollback restores."""
+"""Chooses the backups that a rollback restores.
+
+A backup is named after the first 8 characters of its run's ID and the version that the hop leads to:
+`1a2b3c4d-v1.35.4`. It contains the state from before that hop, and has the same name on every control plane.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
@@ -148,7 +152,10 @@ def _require_upgrade(backups: Sequence[Backup], newest: Version) -> None:
 
 
 def _has_upgraded(short_run_id: str, started: Mapping[str, Version], newest: Version) -> bool:
-    """Whether an earlier hop of this run upgraded the cluster to `newest`."""
+    """Whether an earlier hop of this run upgraded the cluster to `newest`.
+
+    `started`: backup name → the oldest API server version in the backups of that name.
+    """
     return any(
         name.startswith(short_run_id) and version_after(name) == newest > before for name, before in started.items()
     )

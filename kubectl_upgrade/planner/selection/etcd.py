@@ -1,4 +1,4 @@
-"""Chooses a newer patch release of the running etcd, which members get first if they are too old for the upgrade."""
+"""Chooses the etcd patch release to install before a hop, if the running members are too old to upgrade directly."""
 
 from kubectl_upgrade.model.cluster.kubeadm_config import KubeadmConfig
 from kubectl_upgrade.model.facts import Facts
@@ -45,7 +45,10 @@ def etcd_tag_between(members: list[Version | None], older: Version, newer: Versi
 
 
 def _choose_tag(facts: Facts, rule: EtcdRule, minor: str) -> Maybe[str]:
-    """The first of the rule's tags that every control plane can pull, or else may be able to pull."""
+    """The first of the rule's tags that every control plane can pull. Unknown, with the reason, if there is none.
+
+    For the first hop, a tag that the nodes may be able to pull is accepted too.
+    """
     if not _is_possible(facts, rule, minor):
         return Unknown(
             f"the plan can only upgrade members to a newer patch release of {rule.minimum.line.removeprefix('v')}"
@@ -115,7 +118,9 @@ def _unfinished_upgrade(facts: Facts, minor: str) -> str:
 
 
 def _may_pull(facts: Facts, node: str, tag: str) -> bool:
-    """The node has looked for the image, and its container runtime may have a mirror or a login that it cannot see."""
+    """Whether a pull might still work, because the container runtime may have a mirror or a login that we cannot
+    see.
+    """
     host = facts.host_of(node)
     if isinstance(host.images, Unknown):
         return False

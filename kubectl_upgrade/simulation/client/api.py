@@ -139,6 +139,7 @@ class SimulatedApi:
         self._client.check()
 
     def _show(self, at: Location, obj: Json) -> Json:
+        """The object as a client gets it: a copy, with its status."""
         return copy_with_status(self._cluster, at.collection, obj)
 
     async def _connect(self) -> Node | None:
@@ -155,6 +156,9 @@ class SimulatedApi:
 
     @asynccontextmanager
     async def _request(self, call: str, path: str) -> AsyncIterator[Node]:
+        """Wrap one request: pass its time, fire faults and check permissions. Yields the node whose API server
+        answers.
+        """
         async with self._client.call(Point(call=f"cluster.{call}", path=path), _REQUEST):
             server = await self._connect()
             if server is None or self._cluster.now < self._cluster.api_cut_until:

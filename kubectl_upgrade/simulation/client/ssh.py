@@ -121,6 +121,9 @@ class SimulatedNodes:
     async def _session(
         self, call: str, machine: Machine, seconds: float = 0, *, action: str = ""
     ) -> AsyncIterator[Node]:
+        """Wrap one ssh request and yield its node. NodeUnreachableError if the connection fails, or is cut
+        meanwhile.
+        """
         point = Point(call=f"nodes.{call}", node=machine.name, action=action)
         seconds += _REQUEST + (0 if machine in self._connected else _CONNECT)
         self._connected.add(machine)

@@ -36,6 +36,7 @@ def _start(pod: Json, pull_error: str) -> None:
 
 
 def _rejection(cluster: ModelCluster, name: str, tolerations: list[Json]) -> str:
+    """Why the scheduler cannot place a pod with these tolerations on the node; empty if it can."""
     obj = cluster.store.find(NODES, name)
     if obj is None:
         return "node(s) didn't match Pod's node affinity/selector"

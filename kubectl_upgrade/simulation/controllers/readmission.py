@@ -6,12 +6,16 @@ from kubectl_upgrade.simulation.node import Node
 from kubectl_upgrade.simulation.resources.selectors import matches_labels
 from kubectl_upgrade.world import Json
 
-# Earlier kubelets may take the dead predecessor of a container for that container (kubernetes/kubernetes#135485).
+# Minor version → its first fixed patch. Earlier kubelets may mistake a container's exited predecessor for the running
+# container (kubernetes/kubernetes#135485).
 _FINDS_RUNNING_CONTAINER = {34: 7, 35: 4}
 
 
 def readmit_pods(cluster: ModelCluster, node: Node) -> None:
-    """Node affinity, taints and capacity are not simulated."""
+    """Fail the running pods that the node's new kubelet process rejects, and let their controllers replace them.
+
+    Node pressure, devices and nodeSelector are simulated. Node affinity, taints and capacity are not.
+    """
     if node.name not in cluster.nodes:
         return  # it has left the cluster
     node_object = cluster.node_object(node)
@@ -31,6 +35,7 @@ def readmit_pods(cluster: ModelCluster, node: Node) -> None:
 
 
 def _rejection(pod: Json, node: Json, kubelet: Version) -> str:
+    """The reason with which the kubelet fails this pod; empty if it admits it."""
     spec = pod["spec"]
     conditions = node.get("status", {}).get("conditions", ())
     pressures = {one["type"] for one in conditions if one["status"] == "True" and one["type"].endswith("Pressure")}
@@ -44,7 +49,10 @@ def _rejection(pod: Json, node: Json, kubelet: Version) -> str:
 
 
 def _lacks_device(pod: Json, kubelet: Version) -> bool:
-    """No device plugin has registered yet, so only a container that is known to run keeps its device."""
+    """Whether a container with a device is rejected because the kubelet does not recognize it as running.
+
+    No device plugin has registered yet, so only a container that is known to run keeps its device.
+    """
     fixed = _FINDS_RUNNING_CONTAINER.get(kubelet.minor)
     is_fixed = kubelet.minor > max(_FINDS_RUNNING_CONTAINER) or (fixed is not None and kubelet.patch >= fixed)
     for containers, statuses in (("initContainers", "initContainerStatuses"), ("containers", "containerStatuses")):
@@ -56,7 +64,7 @@ def _lacks_device(pod: Json, kubelet: Version) -> bool:
 
 
 def gpu_access_fact(cluster: ModelCluster, node: Node) -> list[str]:
-    """Pods get their GPUs from NVIDIA's hook, unless they use the GPU Operator's RuntimeClass for CDI."""
+    """Simulates gpu-access.sh: one line for each pod that gets its GPUs from NVIDIA's hook, and not through CDI."""
     return [
         f"revocable {pod['metadata']['uid']}"
         for pod in cluster.store.pods_on(node.name)

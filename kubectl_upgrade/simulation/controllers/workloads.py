@@ -47,7 +47,10 @@ class Workloads:
     def start(
         self, owner: Json, node: str = "", *, name: str = "", anywhere: bool = False, at_once: bool = False
     ) -> Json:
-        """Create a pod from a workload's template. The scheduler chooses its node unless `node` is given."""
+        """Create a pod from a workload's template. The scheduler chooses its node unless `node` is given.
+
+        `anywhere`: it tolerates the control planes' taint. `at_once`: it is Ready immediately.
+        """
         self._made += 1
         suffix = identity.digest(self._cluster.seed, "pod", self._made)[:5]
         template, metadata = owner["spec"]["template"], owner["metadata"]
@@ -116,6 +119,7 @@ class Workloads:
             jobs_and_stateful_sets.sync_stateful_set(self._cluster, owner)
 
     def _require_budget(self, obj: Json) -> None:
+        """Raise the Eviction API's error unless the pod's PodDisruptionBudget allows an eviction."""
         budgets = [
             budget
             for budget in self._cluster.store.within(BUDGETS, obj["metadata"]["namespace"])
@@ -207,7 +211,7 @@ class Workloads:
             self._cluster.later(READY_AFTER, lambda: self.run_pod(obj))
 
     def _node_of_volume(self, pod: Json) -> str | None:
-        """Only an affinity for one hostname is simulated."""
+        """The node that one of the pod's PersistentVolumes requires, or None. Only one hostname is simulated."""
         sources = (source.get("persistentVolumeClaim") for source in pod["spec"].get("volumes", ()))
         claims = {(pod["metadata"]["namespace"], source["claimName"]) for source in sources if source}
         if not claims:

@@ -1,4 +1,4 @@
-"""The simulated objects of Cluster API and machine-controller."""
+"""The simulated objects of Cluster API and machine-controller. A parameter named `of` is a MachineDeployment."""
 
 import json
 from collections.abc import Iterator

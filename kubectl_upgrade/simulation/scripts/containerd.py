@@ -27,7 +27,7 @@ async def fetch_containerd(action: Action, version: str, *_checksums: str) -> No
 
 
 async def install_containerd(action: Action, version: str) -> None:
-    """A failure in the phase `replace` leaves the old version, which the node restores; a later one, the new."""
+    """Replace containerd. A failure in the phase `replace` leaves the old version, and a later one the new version."""
     node = action.node
     running = containerd_version(node.runtime)
     if running in {None, version}:

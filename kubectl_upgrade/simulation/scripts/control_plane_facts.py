@@ -1,4 +1,7 @@
-"""What the scripts in node/facts print about a control plane: etcd, API server, other components, their flags."""
+"""Simulates what the scripts in node/facts print about a control plane: etcd, API server, other components, flags.
+
+A fact's function returns the lines of its script's output.
+"""
 
 import json
 from base64 import b64encode

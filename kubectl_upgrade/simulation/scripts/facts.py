@@ -1,4 +1,7 @@
-"""Simulates what the scripts in node/facts print on a node."""
+"""Simulates what the scripts in node/facts print on a node.
+
+`FACTS` maps each script to a function that returns its lines. The script itself documents their format.
+"""
 
 import inspect
 import json
@@ -108,7 +111,7 @@ def _kubelet_settings(cluster: ModelCluster, node: Node) -> list[str]:
 
 
 def _kubeadm_objects(cluster: ModelCluster, _: Node) -> list[str]:
-    """Only CoreDNS can have other resources than kubeadm gives it."""
+    """Simulates kubeadm-objects.sh. The only manual edit that is simulated is that of CoreDNS's resources."""
     dns = dns_container(cluster)
     here = dns["resources"] if dns else objects.DNS_RESOURCES
     lines = []
@@ -139,7 +142,7 @@ def _kubelet(_: ModelCluster, node: Node) -> list[str]:
 
 
 def _health(cluster: ModelCluster, node: Node) -> list[str]:
-    """Of all links, only the kubelet's failures are modeled."""
+    """Simulates health.sh. Only failures of the kubelet are simulated."""
     now, kubelet = int(cluster.epoch.timestamp() + cluster.now), node.kubelet
     if kubelet.active and kubelet.rejection:
         return [f"rejected {now} {kubelet.rejection}", f"now {now}"]
@@ -175,7 +178,7 @@ _SIGNED = {
 
 
 def _certificates(cluster: ModelCluster, node: Node) -> list[str]:
-    """Certificates expire a year after they were issued, and CAs ten years after the cluster was created."""
+    """Simulates certificates.sh. Certificates are valid for a year, and CAs for ten from the cluster's creation."""
     start = int(cluster.epoch.timestamp())
     made = start + int(node.certificates_made)
     lines = [f"now {start + int(cluster.now)}"]

@@ -1,4 +1,7 @@
-"""Models `kubeadm upgrade` phase by phase, with durations from the lab for v1.34 to v1.36."""
+"""Models `kubeadm upgrade` phase by phase, with durations from the lab for v1.34 to v1.36.
+
+`pins` are an action's optional arguments, such as `emulated=1.36` or `nudge-kubelet=yes`.
+"""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -116,7 +119,7 @@ async def prepare_kubelet(action: Action, version: str, patches: str, _family: s
 
 
 async def rewrite_manifests(action: Action, version: str, patches: str, *pins: str) -> None:
-    """The same without etcd: the other components restart with the arguments that are now in kubeadm-config."""
+    """Restart the components other than etcd with the arguments that are now in kubeadm-config."""
     node, target = action.node, Version.parse(version)
     _require_version(node, target)
     await wait_for_api(action)
@@ -181,6 +184,7 @@ async def _preflight(action: Action, target: Version, ignored: str) -> None:
 
 
 def _names_runtime(action: Action) -> bool:
+    """Whether the Node has kubeadm's CRI socket annotation."""
     return CRI_SOCKET in action.cluster.node_object(action.node)["metadata"]["annotations"]
 
 
@@ -259,6 +263,7 @@ def _require_patches(node: Node, patches: str) -> None:
 
 
 async def _replace(action: Action, component: str, target: Version, sooner: int) -> None:
+    """Replace one static pod as kubeadm does, unless it is up to date. `sooner`: the seconds that options save."""
     node, cluster = action.node, action.cluster
     static = node.static_pods[component]
     image, manifest_hash = cluster.manifest(node, component, target)

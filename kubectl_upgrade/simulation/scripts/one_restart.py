@@ -1,4 +1,8 @@
-"""Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted."""
+"""Replaces a control plane or a worker's kubelet in one restart. If a component fails, the node is reverted.
+
+An *exchange* replaces the files and restarts what uses them. Until it is closed, `Node.unfinished` has the old files,
+so that an interrupted attempt can be reverted.
+"""
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
@@ -170,6 +174,7 @@ def _keep_new_etcd(node: Node) -> None:
 
 
 async def _keep_earlier(action: Action) -> bool:
+    """Close the exchange of an interrupted attempt if its components become ready. Returns whether they did."""
     await _resume_kubelet(action)
     if action.node.unfinished is not None and not await becomes(lambda: _is_ready(action), _RECOVERY_TIMEOUT):
         return False
@@ -178,7 +183,7 @@ async def _keep_earlier(action: Action) -> bool:
 
 
 async def _resume_kubelet(action: Action) -> None:
-    """A kubelet that starts after its action has died first restores the old files."""
+    """Restore the old files and start the kubelet, if an interrupted attempt had not started the new ones yet."""
     node = action.node
     if node.unfinished is not None and not node.unfinished.started:
         stopped = [component for component in node.static_pods if not node.running(component)]
@@ -216,6 +221,7 @@ def _has_quorum(action: Action) -> bool:
 
 
 def _close_exchange(action: Action) -> None:
+    """Accept the files that are on disk, so that they are no longer reverted."""
     closed, action.node.unfinished = action.node.unfinished, None
     if closed is not None and closed.certificates:
         action.node.certificates_made = action.cluster.now
@@ -223,6 +229,7 @@ def _close_exchange(action: Action) -> None:
 
 @contextmanager
 def _watched_by_systemd(action: Action) -> Iterator[None]:
+    """If the action fails or is stopped during an exchange, let the node recover by itself in the background."""
     node = action.node
     try:
         yield
@@ -240,7 +247,11 @@ async def _exchange(
     certificates: bool | None = None,
     settings: bool = False,
 ) -> None:
-    """`certificates`: are all of them new? By default, they are if a manifest is. `settings`: are the kubelet's new?"""
+    """Install these manifests and this kubelet, restart what has changed, and revert if the kubelet does not start.
+
+    `kubelet`: None keeps the current one. `certificates`: True if all are renewed, False if none are, and None if they
+    are renewed only along with another change. `settings`: the kubelet's configuration has changed.
+    """
     node = action.node
     changed = [name for name, manifest in manifests.items() if node.static_pods[name].manifest != manifest]
     new_kubelet = kubelet is not None and {kubelet} != {node.packages["kubelet"], node.kubelet.version}

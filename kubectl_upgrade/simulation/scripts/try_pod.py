@@ -1,6 +1,7 @@
 """The test pod on a simulated worker. `Node.pod_network_faults` says what does not work there.
 
-The outcome is optional, because the recordings in tests/data/traces lack it.
+The actions' argument `outcome` says what became of the pod that the client tried to create: `pod`, `skipped` or
+`unschedulable`. It is optional, because the recordings in tests/data/traces lack it.
 """
 
 from kubectl_upgrade.model.run.tagged_lines import Tag

@@ -208,4 +208,5 @@ def is_emulating(config: KubeadmConfig, context: StepContext, line: str) -> bool
 
 
 def _patch(text: str, written: str | None) -> Json:
+    """The patch that sets the ClusterConfiguration to `text`, and the annotation to `written`; None removes it."""
     return {"metadata": {"annotations": {EMULATION_ANNOTATION: written}}, "data": {"ClusterConfiguration": text}}

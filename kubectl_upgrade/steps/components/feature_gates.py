@@ -47,6 +47,7 @@ def _by_component(gates: Sequence[str]) -> dict[str, dict[str, bool]]:
 
 
 def _current(config_map: Json, component: str) -> dict[str, bool]:
+    """Gate → its value for this component in the ConfigMap. Raises StepError if the gates cannot be parsed."""
     given: Sequence[ComponentFlags | Unknown]
     if component == "kubelet":
         given = (feature_gates(config_map),)
@@ -64,6 +65,7 @@ def _current(config_map: Json, component: str) -> dict[str, bool]:
 
 
 def _patch(component: str, wanted: dict[str, bool], config_map: Json) -> Json | None:
+    """The patch that removes the `wanted` gates, or None if none is set. StepError if one has another value."""
     to_remove = {gate: value for gate, value in _current(config_map, component).items() if gate in wanted}
     if not to_remove:
         return None

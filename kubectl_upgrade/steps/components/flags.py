@@ -72,6 +72,7 @@ class ReplaceFlags(Step):
         return {f"{source.component}/{flag}" for source in given for flag in source.flags}.intersection(self.flags)
 
     def _patch(self, config_map: Json) -> Json | None:
+        """The patch that replaces the flags with their successors, or None if none of them is set any more."""
         wanted = self._still_set(config_map)
         if not wanted:
             return None

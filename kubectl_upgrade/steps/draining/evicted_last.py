@@ -1,4 +1,7 @@
-"""Delays the evictions that take a workload down until the uncordon, so that they come after all others."""
+"""Delays the evictions that take a workload down until the uncordon, so that they come after all others.
+
+An *operator* is an application's own controller, which may refuse evictions with a PodDisruptionBudget or a webhook.
+"""
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
@@ -25,15 +28,20 @@ class EvictedLast:
     waiting: dict[str, Json] = field(default_factory=dict)
     """the pods that stay although they could be evicted"""
     _losses: dict[str, Loss] = field(default_factory=dict)
-    """of the pods that have been waiting"""
+    """what the eviction costs its workload, for each pod that is or was in `waiting`"""
     _judged: set[str] = field(default_factory=set)
+    """the pods about which `choose` has decided"""
     _only_operators_since: float | None = None
+    """since when operators have been blocking all other pods that are left; None if they are not"""
     _has_unknown_volumes: bool = False
     """the volumes of a last replica are unknown. If it cannot move either, any wait would extend its outage"""
     _is_released: bool = False
 
     async def choose(self, staying: Sequence[Json]) -> None:
-        """Decide for each pod whether it waits, as soon as its workload has no other replica to lose."""
+        """Update `waiting` from the pods that are still on the node.
+
+        Each pod is judged once, as soon as its workload has no other replica to lose.
+        """
         replicas = self.context.replicas
         losses = replicas.losses(self.context.node.name)
         for pod in staying:
@@ -50,7 +58,10 @@ class EvictedLast:
         self.waiting = {uid: pod for uid, pod in self.waiting.items() if uid in uids}
 
     def _of_operator(self, pod: Json) -> Loss | None:
-        """The pod of a custom resource, such as a virtual machine, may serve although it is never restarted."""
+        """The loss from evicting a Ready pod of a custom resource that runs to completion; None for other pods.
+
+        Such a pod, for example a virtual machine, may serve clients although it is never restarted.
+        """
         owner, workload = controller(pod), identity(pod)[0]
         is_custom = owner is not None and "." in qualified_kind(owner) and runs_to_completion(pod)
         if is_custom and is_ready(pod) and not self.context.replicas.is_ignored(workload.name):
@@ -60,7 +71,11 @@ class EvictedLast:
     async def is_their_turn(
         self, left: Sequence[Json], blocked_by_controllers: Collection[str], limit_seconds: float
     ) -> bool:
-        """Whether nothing is `left` that the waiting pods have to wait for. They do not wait for each other."""
+        """Whether the waiting pods may be evicted now. `left`: all pods that still have to leave the node.
+
+        They wait for all other pods, but only briefly for those in `blocked_by_controllers`, because an operator may
+        itself be waiting for them to leave.
+        """
         if self._has_unknown_volumes:
             return bool(self.waiting)
         others = {
@@ -81,7 +96,10 @@ class EvictedLast:
         return await self._can_all_leave()
 
     async def _can_all_leave(self) -> bool:
-        """A pod whose eviction would be refused stops waiting, so that it is tried first and the rest wait for it."""
+        """Whether the API would allow the eviction of every waiting pod.
+
+        A pod that it would refuse is removed from `waiting`, so that it is tried first and the rest wait for it.
+        """
         refused = [uid for uid, pod in self.waiting.items() if not await self.would_be_evicted(pod)]
         for uid in refused:
             del self.waiting[uid]
@@ -103,7 +121,10 @@ class EvictedLast:
         )
 
     def advice(self) -> str:
-        """For an operator whose PodDisruptionBudget cannot be told from a user's."""
+        """A sentence to append to a timeout's fix; empty if no pod is waiting.
+
+        It covers a storage operator that waits for these pods, with a PodDisruptionBudget that looks like a user's.
+        """
         names = sorted({self._losses[uid].workload.name for uid in self.waiting})
         flags = " ".join(f"--ignore-workload {name}" for name in names)
         if not names:

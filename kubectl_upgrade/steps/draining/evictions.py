@@ -184,7 +184,9 @@ class Evictions:
         return max(limits)
 
     def reserved_seconds(self) -> float:
-        """For the pods that are evicted last, so that their workloads do not go down just before the timeout."""
+        """The time to reserve for the pods that are evicted last, so that they are not evicted just before the
+        timeout.
+        """
         return time_to_terminate(self._evicted_last.waiting.values(), self._available_seconds)
 
     async def round(self) -> str | None:

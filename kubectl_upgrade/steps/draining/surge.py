@@ -50,8 +50,9 @@ class Surge:
     """Deployment → since when its ReplicaSet cannot create the new pod"""
 
     async def held(self, pods: Sequence[Json], overdue: Collection[str] = ()) -> dict[str, Hold]:
-        """Restart Deployments as needed. Return the pods that must not be evicted, by uid. For `overdue` uids, only a
-        firm hold counts.
+        """Restart Deployments as needed, and return the pods that must not be evicted yet, by uid.
+
+        A `Hold` says why a pod stays. `overdue`: the uids of pods whose time is up, which only a firm hold still keeps.
         """
         held = {}
         for pod in pods:
@@ -70,6 +71,9 @@ class Surge:
         return held
 
     async def _decide(self, name: str, pod: Json) -> Hold | None:
+        """Start or follow the restart of the pod's Deployment. Returns why the pod stays, or None if it may be
+        evicted.
+        """
         try:
             deployment = await self.context.cluster.get(_path(name))
         except NotFoundError:
@@ -86,6 +90,7 @@ class Surge:
         return await self._restart(name, deployment, pod)
 
     async def _restart(self, name: str, deployment: Json, pod: Json) -> Hold | None:
+        """Toggle the template's annotation to start a rolling restart. Returns None if the pod is evicted instead."""
         cluster, metadata, uid = self.context.cluster, deployment["metadata"], pod["metadata"]["uid"]
         if uid in self._restarted:
             fix = f"let it keep the pod annotation {SURGE_ANNOTATION}"
@@ -147,6 +152,7 @@ class Surge:
         return Hold(why, firm=firm or not self.falls_back, fix=fix)
 
     async def _fail(self, name: str, pod: Json, why: str, fix: str) -> Hold | None:
+        """Give up the restart if `falls_back` allows that; otherwise raise EvictionRefusedError."""
         if self.falls_back:
             return await self._give_up(name, pod, why)
         raise EvictionRefusedError(
@@ -172,8 +178,10 @@ async def cancel_restarts(context: StepContext) -> None:
 
 
 async def _cancel_restart(context: StepContext, name: str, pod: Json) -> bool:
-    """Returns whether there was a restart. The Deployment controller then removes the new pod. A refusal is only
-    reported, because it must not keep the node cordoned.
+    """Set the template's annotation back to the pod's, and return whether that cancelled a restart.
+
+    The Deployment controller then removes the new pod. A refusal is only reported, because it must not keep the node
+    cordoned.
     """
     # A pod that is not Ready may be the replacement, and its annotation would start the restart again.
     if pod["metadata"].get("deletionTimestamp") or not is_ready(pod):

@@ -32,7 +32,7 @@ class UnfinishedWorkError(StepError):
 
 @dataclass(slots=True)
 class UnfinishedWork:
-    """The first part of one drain."""
+    """The first phase of one drain. It implements `DrainPart` of waiting.py, which explains the public methods."""
 
     context: StepContext
     pdbs: Mapping[str, Sequence[PdbMatcher]]
@@ -45,6 +45,7 @@ class UnfinishedWork:
     _listed: Sequence[Json] = ()
     _held: dict[MovingPod, Hold] = field(default_factory=dict)
     _declared: int = 0
+    """the longest time that a held pod may run after this wait began, by its own deadline or its Job's"""
     _reported: set[str] = field(default_factory=set)
     _controllers: dict[str, tuple[float, Controllers]] = field(default_factory=dict)
     """a Job or runner → when it was read, and the result"""
@@ -72,7 +73,7 @@ class UnfinishedWork:
         return self._declared
 
     def reserved_seconds(self) -> float:
-        """For two phases: most pods, and those that are evicted last."""
+        """The time to reserve for the two eviction phases: most pods, and then those that are evicted last."""
         return 2 * time_to_terminate(self._listed, self.limit.cap_seconds)
 
     async def round(self) -> str | None:
@@ -98,6 +99,9 @@ class UnfinishedWork:
         return f"{some_of([str(pod) for pod in held])} still running" if held else None
 
     def _time_out(self, waited: str) -> None:
+        """Raise UnfinishedWorkError if a held pod must not be evicted. Otherwise report that the held pods are
+        evicted.
+        """
         staying = {pod: hold for pod, hold in self._held.items() if hold.firm and not self.may_lose(pod)}
         if staying:
             names = ",".join(dict.fromkeys(pod.workload_name for pod in staying))
@@ -110,6 +114,7 @@ class UnfinishedWork:
             self._report_eviction(pod, hold, f"after waiting for {waited}")
 
     async def _controller(self, pod: MovingPod) -> Controllers:
+        """Read the pod's Job or GitHub runner, with a cache. The result is empty for other kinds."""
         if pod.kind not in {JOB, RUNNER}:
             return Controllers()
         now, cached = self.context.clock.monotonic(), self._controllers.get(pod.workload)

@@ -29,16 +29,16 @@ class DrainPart(Protocol):
         """Poll once. Returns what is left, or None."""
 
     def missing(self) -> int:
-        """A number that falls with each progress."""
+        """A count of the remaining work. The wait has made progress whenever it decreases."""
 
     def may_wait_for_other_node(self) -> bool:
         """Whether it may be waiting for another node of this run."""
 
     async def declared_seconds(self) -> int:
-        """The longest time that one of the remaining pods declares."""
+        """The longest time that one of the remaining pods may need, according to its own settings."""
 
     def reserved_seconds(self) -> float:
-        """The time before the cap that it has to leave to later phases."""
+        """How much of the drain's maximum timeout this phase must leave for later phases."""
 
 
 def time_to_terminate(pods: Iterable[Json], available_seconds: float) -> float:
@@ -47,7 +47,7 @@ def time_to_terminate(pods: Iterable[Json], available_seconds: float) -> float:
 
 
 async def wait_for(part: DrainPart, what: str, limit: WaitLimit, every_seconds: float = 1.0) -> None:
-    """Raises StepError on timeout."""
+    """Call `part.round` until nothing is left. Raises StepError on timeout, with `what` in its message."""
     clock = part.context.clock
     polled_at = clock.monotonic()
     limit.begin_phase()

@@ -12,7 +12,7 @@ SANDBOX_IMAGE = tuple(
 
 
 def pull_images(version: Version, site: Site, note: str = "") -> Effects:
-    """node/actions/pull-images.sh."""
+    """The effects of node/actions/pull-images.sh."""
     through_kubeadm = command("kubeadm config images pull", note or f"those of {version}")
     if site.is_control_plane:
         yield through_kubeadm

@@ -1,4 +1,7 @@
-"""The effects of downloading and installing packages, in each package family. `family` is its name, such as `apt`."""
+"""The effects of downloading and installing packages, in each package family. `family` is its name, such as `apt`.
+
+A docstring that names a script under node/ means that the function lists the effects of that script.
+"""
 
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.steps.effects import Effects, command, file, only

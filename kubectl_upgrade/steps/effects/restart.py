@@ -1,4 +1,4 @@
-"""The effects of restarting a kubelet or a control plane's components."""
+"""The effects of restarting a kubelet or a control plane's components. Each entry names the script that causes them."""
 
 from kubectl_upgrade.model.plan.inventory import ClusterConfiguration
 from kubectl_upgrade.steps.effects import Effect, Effects, api, command, file, only, other

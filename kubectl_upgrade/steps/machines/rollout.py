@@ -72,9 +72,11 @@ class RolloutWait:
     last: str = ""
     """the progress that was printed then"""
     explained: bool = False
+    """the status of the Machines has been printed since then"""
     groups: Sequence[Group] = ()
     next_warnings: float = 0.0
     first_seen: dict[tuple[str, str], float] = field(default_factory=dict)
+    """the subject and topic of each current problem → when it was first seen"""
     warned: set[tuple[str, str]] = field(default_factory=set)
 
     async def until_done(self) -> None:
@@ -96,6 +98,7 @@ class RolloutWait:
         return managed_object.kind_and_name(managed_object.entry_of(self.context))
 
     async def _missing(self) -> str | None:
+        """Poll once, and return what is left of the rollout, or None. Prints progress; raises StepError on timeout."""
         raw = await managed_object.read(self.context)
         if raw is None:
             return None
@@ -129,6 +132,7 @@ class RolloutWait:
             raise StepError(message, fix=_FIND_OUT)
 
     def _remaining(self, group: Group) -> str:
+        """Describe what is left of this group's rollout; empty if it is done. StepError if it cannot finish."""
         if group.version != self.version:
             return f"waiting for its Cluster to set the version to {self.version}"
         if remaining := group.remaining:

@@ -202,7 +202,7 @@ async def _wrong_clock(context: StepContext) -> str | None:
 
 
 def _is_from_previous_boot(pod: Json, booted: float) -> bool:
-    """Until the kubelet reports again, the API shows a pod as Ready with the containers that it had before."""
+    """Whether the pod's Ready status dates from before the boot, because the kubelet has not reported it again yet."""
     containers = pod.get("status", {}).get("containerStatuses") or []
     starts = (container.get("state", {}).get("running", {}).get("startedAt") for container in containers)
     old = any(datetime.fromisoformat(started).timestamp() < booted for started in starts if started)
