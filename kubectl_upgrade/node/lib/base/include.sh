@@ -1,9 +1,9 @@
-# The one way to use a library. A fact is sent as a single script, so Python replaces its `include` lines with the files.
+# Load libraries with `include`. A fact is sent as a single script, so Python replaces its `include` lines with the files.
 
 set -u
 included=
 
-# include NAME…: source each of these files of lib/, unless it has been included already.
+# include NAME…: source each of these files from the directory $lib, unless it is already in the list `included`.
 include() {
     while [ "$#" -gt 0 ]; do
         case "$included " in

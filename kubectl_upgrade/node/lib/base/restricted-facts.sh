@@ -1,5 +1,5 @@
-# Facts for a user whom sudo allows only helper.sh, which sources this file in a bundle that an administrator has installed.
-# helper.sh sets `bundle` to its directory, and defines:
+# Run facts for a user whose sudo rule allows only helper.sh. That script sources this file from a bundle, the directory of node scripts
+# that an administrator has installed. helper.sh sets `bundle` to that directory, and defines:
 #   is_argument WORD   may a fact get this argument?
 #   fail CODE MESSAGE  exit with this error
 
@@ -9,6 +9,7 @@ run_facts() {
     # shellcheck source-path=SCRIPTDIR/.. source=probe.sh
     . "$bundle/probe.sh"
     asked=
+    # `asked` collects the words of one fact until a slash ends it.
     for word in "$@" /; do
         if [ "$word" != / ]; then
             is_argument "$word" || fail 64 "invalid fact or argument: $word"

@@ -1,6 +1,9 @@
-# The state of an action's unit, from its record, its boot ID and systemd.
+# Determine the state of the systemd unit that runs an action. The unit's record is a directory, in which helper.sh writes the file
+# `start`, with a line `boot-id ID`, before it starts the unit, and the file `exit`, which begins with the exit code, when the action
+# ends.
 
-# unit_state RECORD UNIT: print absent, running, exited N or interrupted. Returns 69 if systemd does not answer.
+# unit_state RECORD UNIT: print `absent` (never started), `running`, `exited N` or `interrupted` (ended without an exit code, or by a
+# reboot). Returns 69 if systemd does not answer.
 unit_state() {
     local boot_id line this_boot active exit_code
     if [ ! -e "$1/start" ]; then
@@ -35,6 +38,7 @@ unit_state() {
     # read last, because the unit may have exited while systemd was asked
     exit_code=
     [ ! -e "$1/exit" ] || read -r exit_code _ <"$1/exit" || :
+    # The patterns are EXIT_CODE/THIS_BOOT: no exit code in any boot, or 143 in an earlier one.
     case $exit_code/$this_boot in
         # 143: the helper outlived the shutdown's SIGTERM long enough to record it
         / | /yes | 143/) echo interrupted ;;

@@ -1,8 +1,11 @@
 # Validate certificates and private keys with openssl. On a node without it, none is valid.
 
-# is_usable_pem FILE: does it hold only well-formed certificates and keys? A private key needs its certificate or public key. A public
-# key needs its private key, and so does a certificate that is not a CA's, which must also not have expired. The other half may be in any
-# of the files that stdin lists.
+# is_usable_pem FILE: return 0 if the file holds only well-formed certificates and keys, and each has its counterpart. stdin lists the
+# files in which to look for that, one path per line.
+#   a private key                      needs its certificate or public key
+#   a public key                       needs its private key
+#   a certificate that is not a CA's   needs its private key, and must not have expired
+#   a CA certificate, NAME.crt         needs its private key only if NAME.key is among those files
 is_usable_pem() {
     local others key public
     others=$(cat)
@@ -26,11 +29,13 @@ is_usable_pem() {
     fi
 }
 
+# _public_half_of_key FILE: print the public key that belongs to the private key in the file. Prints nothing if there is none, or if it
+# needs a passphrase.
 _public_half_of_key() {
     openssl pkey -in "$1" -passin pass: -pubout 2>/dev/null </dev/null
 }
 
-# _public_key FILE: that of a certificate, or one on its own, such as sa.pub.
+# _public_key FILE: print the public key in a certificate, or in a public key file such as sa.pub.
 _public_key() {
     if grep -qs '^-----BEGIN PUBLIC KEY' "$1"; then
         openssl pkey -pubin -in "$1" -pubout
@@ -39,7 +44,7 @@ _public_key() {
     fi 2>/dev/null </dev/null
 }
 
-# _any_has FUNCTION PUBLIC_KEY FILES: does the function print this key for one of the files?
+# _any_has FUNCTION PUBLIC_KEY FILES: does `FUNCTION FILE` print this key for one of the files, which are listed one per line?
 _any_has() {
     local file
     printf '%s\n' "$3" | while IFS= read -r file; do

@@ -1,4 +1,9 @@
 # Read and merge OpenPGP keyrings (RFC 4880) without gpg, which nodes may lack. Nothing is verified here: the package manager does that.
+#
+# A binary keyring is a sequence of packets, each with a numeric tag: 2 is a signature, 6 a public key, 14 a public subkey, 5 and 7 their
+# secret forms, 12 trust data and 13 a user ID. An armored keyring is the same in base64, between -----BEGIN PGP and -----END PGP lines.
+# The arguments PACKETS, TRUSTED and PUBLISHED are files with the output of list_packets, so in the awk programs that read them, $1 is the
+# tag, $2 the size, $3 the header and $4 the body.
 
 # read_keyring FILE: print its keys in binary. As for apt, the file name decides whether they are armored.
 read_keyring() {
@@ -15,7 +20,8 @@ read_keyring() {
     esac
 }
 
-# write_keyring FILE: print the file with the binary keys from stdin in place of its own.
+# write_keyring FILE: read binary keys from stdin, and print what FILE would contain with them in place of its own. The text around
+# armored keys is kept. In an apt .sources file, the keys are a field value: indented by a space, with a dot for an empty line.
 write_keyring() {
     local block
     case $1 in *.asc | *.sources) ;; *) cat && return ;; esac
@@ -28,7 +34,7 @@ write_keyring() {
     ' "$1"
 }
 
-# Print the binary keys on stdin as text, with the CRC-24 that rpm requires.
+# Print the binary keys on stdin as an armored block, with the CRC-24 that rpm requires (RFC 4880, section 6.1).
 armor_keys() {
     local text byte _ crc=$((0xB704CE))
     text=$(base64 -w 64)
@@ -40,9 +46,12 @@ armor_keys() {
     printf '%s\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' '' "$text" "=$crc" '-----END PGP PUBLIC KEY BLOCK-----'
 }
 
-# Print `TAG SIZE HEADER BODY` for each packet on stdin, with the bytes escaped for `printf %b`. Fails if one is malformed.
+# Print `TAG SIZE HEADER BODY` for each packet of the binary keyring on stdin. Returns 1 if one is malformed. Each byte is written as \0
+# and its octal value, so that `printf %b` restores it. A user ID "ab" is:
+#   13 2 \0264\02 \0141\0142
 list_packets() {
     od -An -v -tu1 | awk '
+        # Consume `count` bytes at the position `at`, and return them escaped. Also sets `value` to them as a big-endian number.
         function take(count,    text) {
             if (at + count > total) exit 1
             for (value = 0; count-- > 0; at++) { text = text sprintf("\\0%o", byte[at]); value = value * 256 + byte[at] }
@@ -52,6 +61,9 @@ list_packets() {
         END {
             for (at = 0; at < total;) {
                 header = take(1)
+                # The first byte selects the format (RFC 4880, section 4.2). From 192 it is the new one, with a length of 1, 2 or 5 bytes.
+                # From 128 it is the old one, whose lowest two bits select a length of 1, 2 or 4 bytes. Partial and indeterminate lengths
+                # are refused.
                 if (value >= 192) {
                     tag = value - 192
                     header = header take(1)
@@ -68,7 +80,7 @@ list_packets() {
         }'
 }
 
-# has_all_keys_of PACKETS: does the list of packets on stdin contain each of these keys and subkeys, public or secret?
+# has_all_keys_of PACKETS: does the list of packets on stdin contain every key and subkey, public or secret, of the file PACKETS?
 has_all_keys_of() {
     awk '$1 !~ /^(5|6|7|14)$/ { next } !comparing { known[$4] } !($4 in known) { exit 1 }' - comparing=1 "$1"
 }
@@ -76,6 +88,8 @@ has_all_keys_of() {
 # merge_signatures TRUSTED PUBLISHED: both are lists of packets. Print the trusted keyring in binary, with the signatures that
 # the published one adds to its keys and user IDs. A new expiry date is such a signature. No key or subkey is added and
 # nothing is removed, so an outdated copy undoes neither an extension nor a revocation. Returns 1 if there is nothing to add.
+# In the awk program, `owner` identifies the key, subkey or user ID that the current packet belongs to. text[N] holds the Nth of those in
+# the trusted keyring with its signatures, slot[OWNER] is that N, and known[OWNER, BODY] marks the packets that it already has.
 merge_signatures() {
     local merged
     merged=$(awk '
@@ -98,10 +112,12 @@ merge_signatures() {
     ' "$1" "$2") && printf '%b' "$merged"
 }
 
-# key_expiries PACKETS: print `SECONDS_SINCE_1970 BODY` for each key and subkey, according to its newest self-signature. Without
-# the fingerprint, a self-signature is recognized by its key flags or its lifetime, which other signatures do not have.
+# key_expiries PACKETS: print `SECONDS_SINCE_1970 BODY` for each key and subkey: when it expires according to its newest self-signature,
+# and the body of its packet, which identifies it. Fingerprints are not computed, so a self-signature is recognized by its key flags or
+# its key lifetime, which other signatures do not have.
 key_expiries() {
     awk '
+        # Return `count` bytes of the body, from the offset `at`, as a big-endian number. byte[] holds them in octal, from index 2.
         function number(at, count,    value, octal) {
             for (value = 0; count-- > 0; at++) {
                 octal = byte[at + 2] + 0
@@ -111,6 +127,8 @@ key_expiries() {
         }
         { split($4, byte, /\\/) }
         $1 == 6 || $1 == 14 { key = $4; created[key] = number(1, 4) }
+        # A version 4 signature. Its hashed subpackets start at offset 6, and their total length is at offset 4. Each has a length, a type
+        # and data: type 2 is the time of signing, 9 the lifetime of the key in seconds, and 27 the key flags.
         $1 == 2 && number(0, 1) == 4 {
             signed = seconds = own = 0
             for (at = 6; at < 6 + number(4, 2) && at < $2; at += size) {
@@ -124,7 +142,7 @@ key_expiries() {
             }
             if (own && signed >= newest[key]) { newest[key] = signed; lifetime[key] = seconds }
         }
-        # no key can expire as late as 2 ^ 33
+        # A key that never expires gets 2 ^ 33, which is later than any real expiry date.
         END { for (key in created) printf "%.0f %s\n", lifetime[key] ? created[key] + lifetime[key] : 2 ^ 33, key }
     ' "$1"
 }

@@ -11,6 +11,7 @@ pem_certificates() {
     '
 }
 
+# Print the base64 of the first complete certificate on stdin, on one line.
 first_certificate() {
     pem_certificates | sed -n 1p
 }

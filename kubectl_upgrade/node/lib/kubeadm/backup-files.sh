@@ -1,8 +1,9 @@
 # Restore files from the backup that was made before an upgrade.
+# A backup is a directory below `backups` with the files kubernetes.tar and SHA256SUMS.
 
 include etcd-external etcd-member
 
-# find_backup NAME: verify its checksums, and set `backup_dir`.
+# find_backup NAME: set `backup_dir` to the directory of this backup. Fails the action unless its checksums are correct.
 find_backup() {
     local output
     check_argument BACKUP "$1" "[0-9a-f]{8}-v$version_pattern"
@@ -12,7 +13,8 @@ find_backup() {
             "this node cannot be rolled back without it; restore it from a copy, then apply again"
 }
 
-# extract_backup PATH…: extract these files into a directory of the run, and set `extracted` to it.
+# extract_backup PATH…: extract these files from the backup in `backup_dir` into a directory of the run, and set `extracted` to that
+# directory. The paths have no leading slash.
 extract_backup() {
     extracted=$UPGRADE_CP_KEEP/before
     { rm -rf "$extracted" && (umask 077 && mkdir "$extracted") &&
@@ -32,8 +34,8 @@ _copy_selinux_labels() {
     done
 }
 
-# A rollback keeps etcd's data, so the restored API server must use the etcd that has them now. The old endpoints of an etcd that was
-# moved may be dead, or worse, serve outdated data.
+# Fail the action if etcd has moved since the backup in `extracted` was made. A rollback keeps etcd's data, so the restored API server
+# must use the etcd that has them now. The old endpoints may be dead, or worse, serve outdated data.
 _require_same_etcd() {
     local gone fix="upgrade to a later patch instead, or see \`kubectl upgrade-cp explain guides/recovery\`; this node was not changed"
     if [ -e "$extracted$etcd_manifest" ]; then

@@ -1,9 +1,12 @@
 # Stage the new files of a control plane, and tell whether files that were staged before a drain can still be used.
+# To stage a file is to write its new version ahead of time, so that an exchange (exchange.sh) only has to move it into place.
 
 include exchange exchange-undo node-copy new-kubelet find-kubeadm kubelet-sources
 include static-pod render-manifests local-apiserver kubeconfig binary-paths
 
-# stage_control_plane VERSION PATCHES FAMILY [EMULATED]: the kubelet is included unless the components emulate an earlier minor.
+# stage_control_plane VERSION PATCHES FAMILY [EMULATED]: let kubeadm write the files for VERSION into a copy of the node's directories,
+# and stage them. PATCHES is none or standard, and FAMILY is the node's package family. EMULATED is the earlier minor version that the
+# components emulate, if any. The kubelet is included only without it.
 stage_control_plane() {
     find_kubeadm "$1"
     if [ -n "${4-}" ]; then
@@ -17,7 +20,8 @@ stage_control_plane() {
     rm -rf "$node_copy"
 }
 
-# _try_again_if_changed VERSION EMULATED: start only manifests that have passed the trial. kubeadm-config may have changed since.
+# _try_again_if_changed VERSION EMULATED: repeat the trial if the new manifests are not among those that have passed it, for example
+# because kubeadm-config has changed since. Exits if the trial fails, and does nothing if the run had no trial.
 _try_again_if_changed() {
     local tried="$UPGRADE_CP_KEEP/tried-$1${2:+-as-$2}"
     if [ ! -e "$tried" ] || grep -Fxq "$(hash_of_manifests "$node_copy$manifests")" "$tried"; then
@@ -27,7 +31,8 @@ _try_again_if_changed() {
     /bin/sh "${0%/*}/try-control-plane.sh" "$1" ${2:+"emulated=$2"} || exit
 }
 
-# Print what identifies the inputs of stage_control_plane. Returns 1 if the API server does not answer.
+# Print a fingerprint of the inputs of stage_control_plane: kubeadm-config, the kubelet's configuration and binary, the manifests,
+# certificates, kubeconfigs and proxy variables. Returns 1 if the API server does not answer.
 control_plane_sources() {
     local server code answer
     server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf "$server$config_maps/kubeadm-config" || return
@@ -39,7 +44,8 @@ control_plane_sources() {
     proxy_variables | sha256sum
 }
 
-# Print what identifies the staged files, and an input that staging may create. Any write to a file changes its ctime.
+# Print a fingerprint of the staged files: the name, size and ctime of each, because any write changes the ctime. It also includes
+# instance-config.yaml, an input that staging itself may create.
 staged_files_state() {
     local path
     cat /var/lib/kubelet/instance-config.yaml 2>/dev/null

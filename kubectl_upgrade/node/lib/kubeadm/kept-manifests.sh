@@ -3,13 +3,20 @@
 
 include render-manifests kept-settings yaml dropped-gates
 
+# The directory with this run's record of the edits:
+#   names       the settings to keep, one per line, such as kube-apiserver/--v
+#   patches/    the node's edited manifests, as patches for kubeadm
+#   edited/     the same manifests, reformatted by kubeadm
+#   rendered/   the manifests that the new kubeadm would write without the edits
 kept_manifests=$UPGRADE_CP_KEEP/kept-manifests
 
+# Print the components that have an edit to keep.
 edited_components() {
     cut -d / -f 1 "$kept_manifests/names" | sort -u
 }
 
-# Turn the manifest on stdin into a merge patch that replaces the whole pod.
+# Turn the manifest on stdin into a merge patch that replaces the whole pod: one document that deletes everything, and one that adds the
+# manifest.
 replacing_patch() {
     printf '%s\n' '{"metadata": null, "spec": null}' ---
     first_document -
@@ -40,8 +47,9 @@ keeps_manifest_edits() {
     [ -s "$kept_manifests/names" ]
 }
 
-# patch_manifests KUBEADM: add a patch to `all_patches` for each edited manifest. It holds what this kubeadm renders from
-# `configuration` and the other patches, with the edits. A smaller patch could not change one flag: they are a plain list.
+# patch_manifests KUBEADM: add a patch for each edited manifest to the directory `all_patches`. The patch holds the whole manifest that
+# this kubeadm renders from `configuration` and the other patches, with the edits applied. A smaller patch could not change a single flag,
+# because the flags are a plain list.
 patch_manifests() {
     local component merged
     keeps_manifest_edits || return 0
@@ -55,9 +63,25 @@ patch_manifests() {
 
 # merge_edits COMPONENT: print the rendered manifest, with the named settings as they are in the edited one. Both are split into
 # settings, which have the same names as in facts/hosts/rendered.py, and are in groups such as `env` or `volumes`.
+# Returns 1 unless both manifests have the component's container.
+#
+# The program relies on kubeadm's fixed indentation. A setting is a piece of the manifest's text:
+#   group          name               text
+#   command        --v                - --v=2
+#   env            env:TZ             - name: TZ, and the lines below it
+#   volumeMounts   mount:/etc/audit   - mountPath: /etc/audit, and the lines below it
+#   container      resources          resources:, and the lines below it
+#   spec           priority           priority: 2000001000
+# Its variables are:
+#   kept[COMPONENT/NAME]    the settings to keep, from the first input file
+#   document[FILE, KEY]     the lines below the top-level key `metadata:` or `spec:` of a manifest
+#   side                    the manifest that is being split: "edited" or "rendered"
+#   size[SIDE, GROUP]       the number of settings in a group; names[SIDE, GROUP, N] and texts[SIDE, GROUP, N] describe each
+#   done[GROUP, NAME]       whether an edited setting has been printed
 merge_edits() {
     awk -v component="$1" '
-        # Split text into chunks that begin with a line that matches; lines before the first are dropped.
+        # Split text into chunks that each begin with a line that matches `start`, store them in `found`, and return their number. Lines
+        # before the first match are dropped.
         function chunks(text, start, found,    lines, total, i, count) {
             total = split(text, lines, "\n")
             for (i = 1; i < total; i++) {
@@ -66,7 +90,9 @@ merge_edits() {
             }
             return count + 0
         }
+        # Return the key of the text `key: value`.
         function key_of(text) { sub(/:[ \n].*/, "", text); gsub(/[ "\047]/, "", text); return text }
+        # Return the value of `key` in a list item whose dash is indented by `indent`, or "".
         function field(item, indent, key) {
             if (!match("\n" item, "\n" indent "(- |  )" key ": [^\n]*")) return ""
             item = substr("\n" item, RSTART, RLENGTH)
@@ -77,11 +103,14 @@ merge_edits() {
             names[side, group, ++size[side, group]] = name
             texts[side, group, size[side, group]] = text
         }
+        # Add each item of a list as a setting. Its name is `prefix`, a colon, and the value of its field `key`.
         function add_list(group, text, indent, prefix, key,    items, count, i) {
             count = chunks(text, "^" indent "- ", items)
             for (i = 1; i <= count; i++) add(group, prefix ":" field(items[i], indent, key), items[i])
         }
-        # A word that does not begin with a dash belongs to the flag before it.
+        # Add each flag of `command` or `args` as a setting, named like --audit-log-path. A word that does not begin with a dash belongs
+        # to the flag before it, and the words before the first flag are the setting `command`. The 7 skips the indentation with the key
+        # line, or with the dash of an item.
         function add_flags(group, text,    items, count, i, name) {
             count = chunks(text, "^    - ([\"\047]?-|[|>])", items)
             add(group, "command", substr(text, length(group) + 7, (count ? index(text, items[1]) : length(text) + 1) - length(group) - 7))
@@ -91,6 +120,8 @@ merge_edits() {
                 add(group, name == "-v" ? "--v" : name, items[i])
             }
         }
+        # Add each field of a mapping whose keys are indented by `indent`. Lists and maps that have named entries are split further, and
+        # so is the container of the component. Any other container is one setting.
         function add_fields(group, text, indent,    found, count, i, key, items, total, j) {
             count = chunks(text, "^" indent "[^ :-]", found)
             for (i = 1; i <= count; i++) {
@@ -113,10 +144,14 @@ merge_edits() {
                 }
             }
         }
+        # Return the edited text of a setting, including all repetitions of a flag. Returns "" if the edit has deleted the setting, or if
+        # it has been returned before.
         function edits(group, name,    i, text) {
             for (i = 1; i <= size["edited", group]; i++) if (names["edited", group, i] == name) text = text texts["edited", group, i]
             return done[group, name]++ ? "" : text
         }
+        # Print a group below its header: the rendered settings in their order, with the kept ones replaced, and then the kept settings
+        # that only the edited manifest has. Prints nothing for an empty group.
         function print_group(group, header,    i, name, text) {
             for (i = 1; i <= size["rendered", group]; i++) {
                 name = names["rendered", group, i]

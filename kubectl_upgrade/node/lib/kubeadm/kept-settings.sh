@@ -2,13 +2,18 @@
 
 include saved-objects kubeadm-objects kubelet-edits yaml
 
-# lines of compare_objects
+# The file with the settings of API objects to keep, as compare_objects (kubeadm-objects.sh) prints them:
+#   lost NAME SETTING   the user's setting, which kubeadm removes or overwrites
+#   back NAME SETTING   a setting that kubeadm writes, and that the object did not have
+#   absent OBJECT       an object that the user has deleted, and that kubeadm creates again
+# An OBJECT is written like deployments/coredns, and each NAME starts with its object. A SETTING is a line of flatten_object.
 kept_objects=$UPGRADE_CP_KEEP/kept-objects
 # the names of settings that the plan lets kubeadm overwrite
 # shellcheck disable=SC2034 # keep-settings and the trial use it
 lost_names=$UPGRADE_CP_KEEP/lost-settings
 
-# require_kept_fields FILE OUTCOME: fail the action unless the config.yaml that kubeadm has written has the recorded fields.
+# require_kept_fields FILE OUTCOME: fail the action unless FILE, a config.yaml that kubeadm has written, has the values in the file
+# `kept_fields` (kubelet-edits.sh). OUTCOME ends the error message, as in "nothing was changed".
 require_kept_fields() {
     local name lost=''
     [ -s "$kept_fields" ] || return 0
@@ -19,7 +24,9 @@ require_kept_fields() {
         "remove them from /var/lib/kubelet/instance-config.yaml, which overrides patches, then apply again"
 }
 
-# find_patches none|standard: set `all_patches` to the directory for kubeadm's --patches, or to nothing.
+# find_patches none|standard: set `all_patches` to the directory for kubeadm's --patches, or to nothing if there are no patches.
+# `standard` includes the node's /etc/kubernetes/patches. In both cases, a patch is added that keeps the manual edits of the kubelet's
+# config.yaml.
 find_patches() {
     all_patches=
     [ "$1" = none ] || all_patches=/etc/kubernetes/patches
@@ -60,18 +67,20 @@ add_on_phase() {
     esac
 }
 
-# recorded_settings lost|back OBJECT
+# recorded_settings lost|back OBJECT: print the SETTING of each such line that is recorded for the object.
 recorded_settings() {
     sed -n "s|^$1 $2/[^ ]* ||p" "$kept_objects"
 }
 
-# with_kept_settings OBJECT: print the settings in $kept_objects.current with the recorded ones restored.
+# with_kept_settings OBJECT: print the object's current settings, from the file $kept_objects.current, without those that kubeadm has
+# added (`back`) and with those that it has removed (`lost`).
 with_kept_settings() {
     recorded_settings back "$1" | grep -Fxv -f - "$kept_objects.current"
     recorded_settings lost "$1" | grep -Fxv -f "$kept_objects.current"
 }
 
-# restore_object OBJECT: restore its recorded settings. If it was absent and kubeadm has created it, delete it.
+# restore_object OBJECT: restore its recorded settings. If it was absent and kubeadm has created it, delete it. Tries up to five times
+# after a conflict, and otherwise fails the action. Creates $kept_objects.restart if kube-proxy has to be restarted.
 restore_object() {
     local wanted outcome
     for _ in 1 2 3 4 5; do
@@ -104,6 +113,7 @@ restore_object() {
     fail_to_restore "$1"
 }
 
+# fail_to_restore OBJECT: fail the action with `code` and `answer`, the response to the last request.
 fail_to_restore() {
     fail "cannot restore $1 after kubeadm: $code $(printf '%s' "$answer" | one_line 400)" "$fix_apiserver"
 }

@@ -3,13 +3,13 @@
 
 _kubeadm_tmp=/etc/kubernetes/tmp
 
-# Print the name of each copy.
+# Print the name of each copy, such as kubeadm-backup-etcd-2026-03-01-10-15-00.
 kubeadm_copies() {
     find "$_kubeadm_tmp/" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' 2>/dev/null |
         grep -Ex 'kubeadm-backup-(etcd|manifests)-?[0-9-]+'
 }
 
-# record_kubeadm_copies BEFORE: BEFORE is what kubeadm_copies printed before kubeadm started.
+# record_kubeadm_copies BEFORE: record the new copies as this run's. BEFORE is what kubeadm_copies printed before kubeadm started.
 record_kubeadm_copies() {
     kubeadm_copies | grep -Fxv -e "$1" >>"$UPGRADE_CP_KEEP/kubeadm-copies"
 }

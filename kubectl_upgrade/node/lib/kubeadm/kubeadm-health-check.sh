@@ -3,9 +3,11 @@
 
 include time-limits
 
+# How often kubeadm has been repeated, and its error line if the Job timed out in the last attempt.
 _job_timeouts=0 _job_timed_out=''
 
-# _print_and_save FILE: read to the end of the input, whatever fails. The tee of uutils 0.8.0 exits early, which kills kubeadm with SIGPIPE.
+# _print_and_save FILE: copy stdin to stdout and append it to FILE, and read to the end whatever fails. The tee of uutils 0.8.0 exits
+# early, which kills kubeadm with SIGPIPE.
 _print_and_save() {
     local line
     while IFS= read -r line || [ -n "$line" ]; do
@@ -18,6 +20,8 @@ _print_and_save() {
 run_kubeadm() {
     local output="$UPGRADE_CP_KEEP/kubeadm-output" code
     rm -f "$output"
+    # A pipeline hides the exit code of its first command, so descriptor 3 carries that to `code`. Descriptor 4 carries the output past
+    # the command substitution to the real stdout.
     { code=$({ {
         "$@" </dev/null 2>&1 3>&- 4>&-
         echo "$?" >&3
@@ -28,8 +32,9 @@ run_kubeadm() {
     return "${code:-1}"
 }
 
-# The attempts last at least two minutes in all, and longer on a slow node. After several outages of the API, a scheduler waits up to
-# a minute before it lists pods again (client-go's reflector), and does so twice if the starting API server refuses it.
+# Return 0, and count a repetition, if the last run_kubeadm failed because the Job timed out and repetitions are left. The attempts last
+# at least two minutes in all, and longer on a slow node. After several outages of the API, a scheduler waits up to a minute before it
+# lists pods again (client-go's reflector), and does so twice if the starting API server refuses it.
 should_repeat_kubeadm() {
     local repeats=2
     case $_job_timed_out in *'in 15s'*) repeats=8 ;; esac

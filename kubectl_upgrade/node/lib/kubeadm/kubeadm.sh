@@ -7,14 +7,19 @@ include kubelet-backup component-processes confirm-configuration
 # set by read_optional_arguments
 grace='' nudge='' emulated='' preflight_done=''
 
-# kubeadm_upgrade RESTARTS PATCHES IGNORED ARGUMENT…: run `kubeadm upgrade ARGUMENT…`. RESTARTS is what that restarts: etcd,
-# apiserver or none. PATCHES is none or standard. IGNORED is none, or the names of preflight errors, separated by commas.
+# kubeadm_upgrade RESTARTS PATCHES IGNORED ARGUMENT…: run `kubeadm upgrade ARGUMENT…`, and preserve the settings that the plan keeps. If
+# kubeadm fails, report that and exit with its code.
+#   RESTARTS    what this command restarts: etcd, apiserver or none
+#   PATCHES     standard to use /etc/kubernetes/patches, or none
+#   IGNORED     the names of the preflight errors to ignore, separated by commas, or none
+#   ARGUMENT…   such as `apply VERSION`, `node`, or `node phase addon all`
 kubeadm_upgrade() {
     local restarted="$1" ignored="$3" skipped code copies helpers=''
     [ "$2" = none ] || [ -d /etc/kubernetes/patches ] || fail "no /etc/kubernetes/patches on this node" \
         "put the cluster's kubeadm patches there, or plan again without patches"
     find_patches "$2"
     shift 3
+    # From here on, $2 is `phase` if kubeadm runs only one phase, and $3 is the name of that phase.
     if [ "${3-}" != addon ] && keeps_manifest_edits; then
         read_configuration "$(kubeadm version -o short </dev/null)"
         patch_manifests kubeadm
@@ -70,7 +75,8 @@ kubeadm_upgrade() {
     exit "$code"
 }
 
-# _before_restart RESTARTS
+# _before_restart RESTARTS: check that the components can be restarted safely, or fail the action, and prepare etcd or the virtual IP for
+# the restart.
 _before_restart() {
     [ "$1" != none ] || return 0
     require_sandbox_image
@@ -105,7 +111,7 @@ expected_restarts() {
     fi
 }
 
-# start_helper FUNCTION ARGS…: run it in the background while kubeadm runs.
+# start_helper FUNCTION ARGS…: run it in the background while kubeadm runs, and add PID:START_TIME to the list `helpers`.
 start_helper() {
     "$@" &
     helpers="$helpers $!:$(process_start "$!")"
@@ -145,7 +151,8 @@ read_optional_arguments() {
     done
 }
 
-# check_ignored_errors IGNORED: `all` is refused, because it would hide errors that no waiver accepts.
+# check_ignored_errors IGNORED: validate this argument of kubeadm_upgrade. `all` is refused, because it would hide errors that no waiver
+# accepts.
 check_ignored_errors() {
     check_argument IGNORED "$1" 'none|[A-Za-z][A-Za-z0-9-]*(,[A-Za-z][A-Za-z0-9-]*)*'
     case ",$1," in *,[aA][lL][lL],*) check_argument IGNORED "$1" none ;; esac

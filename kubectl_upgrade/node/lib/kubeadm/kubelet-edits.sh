@@ -1,9 +1,12 @@
-# Find the manual edits of this node's config.yaml at the moment when it is replaced. A plan names only those that it has seen.
+# Find the manual edits of the kubelet's config.yaml just before kubeadm replaces it. The plan's list is not enough, because it has only
+# the edits that existed when the plan was made. The entry point is find_kubelet_edits.
 #
-# A field is an edit if it differs from kubelet-config both as the run has found it and as it is now, so changes of that
-# ConfigMap during the run, and those of a new kubeadm, are still rolled out. The exceptions are the fields that the plan lets kubeadm
-# regenerate, and those in a patch that is newer than the file. If the plan regenerates none, a kubelet-config that is newer than the
-# file takes precedence for the fields that it sets.
+# kubeadm generates the file from the ConfigMap kubelet-config. A top-level field counts as an edit if it differs both from that ConfigMap
+# as the run first saw it (the baseline) and from the ConfigMap as it is now. So changes of the ConfigMap during the run, including those
+# of a new kubeadm, are still rolled out. These fields are not kept:
+# - those that the plan lets kubeadm regenerate;
+# - those in a kubeadm patch that is newer than the file;
+# - if the plan regenerates none, those that a kubelet-config sets which is newer than the file. They are called superseded.
 
 include dropped-gates kubelet-args kubelet-config kubelet-sources yaml
 
@@ -14,8 +17,8 @@ regenerated_fields=$UPGRADE_CP_KEEP/regenerated-kubelet
 kept_fields=$UPGRADE_CP_KEEP/kubelet-edits.yaml
 _baseline=$UPGRADE_CP_KEEP/kubelet-baseline
 
-# kubelet_fields FILE: print the fields of this config.yaml that are named on stdin, one per line. A missing field becomes `null`.
-# Returns 1 if the file cannot be read.
+# kubelet_fields FILE: read field names from stdin, one per line, and print `NAME: JSON` with the value of each in this config.yaml, such
+# as `maxPods: 200`. A missing field is `null`. Returns 1 if the file cannot be read.
 kubelet_fields() {
     local name json
     while read -r name; do
@@ -34,14 +37,15 @@ all_kubelet_fields() {
     }'
 }
 
-# _settings FILE: the same without the fields that kubeadm writes although they are not set, and those that it always manages.
+# _settings FILE: print `NAME: JSON` for the fields that are compared. This omits those that kubeadm always manages, and the empty values
+# that it writes for unset fields (null, "0s" and {}). Returns 1 if the file cannot be read.
 _settings() {
     local fields
     fields=$(all_kubelet_fields "$1") || return 1
     print_lines "$fields" | sed -E '/^(apiVersion|kind|containerRuntimeEndpoint): /d; /^[^ ]* (null|"0s"|\{\})$/d'
 }
 
-# Print those of the ConfigMap on stdin. Returns 1 if that is an error message instead.
+# Read the ConfigMap kubelet-config as JSON from stdin, and print its settings like _settings. Returns 1 if stdin is an error message.
 _shared_settings() {
     local text
     text=$(yaml_value - data/kubelet) && printf '%s\n' "$text" | _settings -
@@ -86,7 +90,10 @@ record_kubelet_baseline() {
     )
 }
 
-# _compare_with_baseline SETTINGS: print `edited NAME` or `superseded NAME` for each field that differs from kubelet-config.
+# _compare_with_baseline SETTINGS: print `edited NAME` or `superseded NAME` for each field that differs from kubelet-config. SETTINGS is
+# the output of _settings for config.yaml. awk reads lines `SOURCE NAME: JSON` into field[SOURCE, NAME], where SOURCE is `shared` or
+# `outdated` (from the baseline), `now` (the ConfigMap at present) or `here` (config.yaml). An unset field is "". `reviewed` is true if
+# the plan regenerates any field. Appending "" makes awk compare strings, not numbers.
 _compare_with_baseline() {
     local now
     now=$(kubelet_config_map | _shared_settings)
@@ -108,13 +115,14 @@ _compare_with_baseline() {
         }' | sort
 }
 
-# _is_in_newer_patch NAME
+# _is_in_newer_patch NAME: does a kubeadm patch for the kubelet that is newer than config.yaml mention this field, outside comments?
 _is_in_newer_patch() {
     find -L /etc/kubernetes/patches -type f -name 'kubeletconfiguration*' -newer "$kubeadm_kubelet_config" \
         -exec sed 's/#.*//' {} + 2>/dev/null | grep -qw -e "$1"
 }
 
-# _fields_that_are edited|superseded DIFFERENCES: print their names.
+# _fields_that_are edited|superseded DIFFERENCES: print the names of the fields of that kind in DIFFERENCES, the output of
+# _compare_with_baseline, except for those in a newer patch.
 _fields_that_are() {
     local name
     for name in $(printf '%s\n' "$2" | sed -n "s/^$1 //p"); do

@@ -19,7 +19,7 @@ kubelet_sources() {
     kubelet_config_map | sed -n 's/.*"resourceVersion": *"\([^"]*\)".*/kubelet-config \1/p'
 }
 
-# sources_changed FILE: do the inputs differ from those recorded there?
+# sources_changed FILE: does kubelet_sources now print a line that is not in FILE, its earlier output? Also true if FILE is missing.
 sources_changed() {
     [ ! -e "$1" ] || kubelet_sources | grep -Fxqv -f "$1"
 }

@@ -1,4 +1,7 @@
 # Let kubeadm write this node's new files into a copy, `node_copy`, which has the same directories as /. Nothing on the node changes.
+# begin_node_copy makes the copy, run_in_node_copy runs kubeadm on it, and finish_node_copy leaves only the files that kubeadm has
+# written. In this file, `kubeadm` is the path of the binary that find_kubeadm has chosen, and PATCHES is none or standard (see
+# find_patches).
 
 include static-pod find-kubeadm kubeadm-flags render-manifests kept-settings kept-manifests certificate-names read-only-systemctl yaml
 
@@ -10,7 +13,8 @@ reviewed=
 # shellcheck disable=SC2034 # actions validate their arguments with it
 reviewed_pattern='(etcd|kube-(apiserver|controller-manager|scheduler))=sha256:[0-9a-f]{64}'
 
-# require_reviewed DIRECTORY
+# require_reviewed DIRECTORY: fail the action if a new manifest in the directory has another hash than the one in `reviewed`. A manifest
+# that `reviewed` does not list is replaced with the node's current one, so that it does not change.
 require_reviewed() {
     local component new
     for component in $all_components; do
@@ -47,8 +51,8 @@ hash_of_manifests() {
     (cd "$1" && grep -hv -e --emulated-version= etcd.yaml kube-*.yaml 2>/dev/null) | sha256sum | cut -d ' ' -f 1
 }
 
-# write_control_plane_files VERSION PATCHES [kubelet]: write the files of a control plane.
-# With `kubelet`, also write the kubelet's configuration.
+# write_control_plane_files VERSION PATCHES [kubelet]: make the copy, and write the manifests for VERSION into it, with renewed
+# certificates if a manifest changes. With `kubelet`, also write the kubelet's configuration.
 write_control_plane_files() {
     local new
     begin_node_copy
@@ -141,7 +145,8 @@ kubeadm_in_node_copy() {
             "fix that error, then apply again; nothing was changed"
 }
 
-# renew_kubelet_settings PATCHES
+# renew_kubelet_settings PATCHES: let kubeadm regenerate the kubelet's config.yaml and kubeadm-flags.env in the copy. Fails the action if
+# a manual edit would be lost.
 renew_kubelet_settings() {
     find_patches "$1"
     kubeadm_in_node_copy upgrade node --skip-phases=preflight,control-plane,addon ${all_patches:+--patches "$all_patches"}
@@ -149,7 +154,7 @@ renew_kubelet_settings() {
     drop_flag_gates "$node_copy"
 }
 
-# Without --cert-dir, the flag's default would override certificatesDir.
+# Renew all of kubeadm's certificates in the copy. Without --cert-dir, the flag's default would override certificatesDir.
 renew_certificates() {
     kubeadm_in_node_copy certs renew all --cert-dir "$pki"
 }
@@ -162,7 +167,7 @@ renew_apiserver_names() {
     issue_apiserver_certificate
     wanted=$(certificate_names "$pki/apiserver.crt" "$node_copy$pki/apiserver.crt" | sort -u)
     [ -n "$(missing_names "$wanted")" ] || return 0
-    # only certSANs of this section matters for the certificate
+    # Replace the section apiServer with one that lists all wanted names. Only its certSANs matter for the certificate.
     configuration=$(for key in $(printf '%s\n' "$configuration" | yaml_keys - | grep -vx apiServer); do
         printf '%s: %s\n' "$key" "$(printf '%s\n' "$configuration" | yaml_json - "$key")"
     done &&
@@ -173,13 +178,14 @@ renew_apiserver_names() {
         "add them to apiServer.certSANs in kubeadm-config, then abort and plan again; nothing was changed"
 }
 
+# Let kubeadm issue a new certificate and key for the API server in the copy, from the ClusterConfiguration in `configuration`.
 issue_apiserver_certificate() {
     rm -f "$node_copy$pki/apiserver.crt" "$node_copy$pki/apiserver.key"
     kubeadm_input '' >"$node_copy/etc/kubernetes/tmp/configuration"
     kubeadm_in_node_copy init phase certs apiserver --config /etc/kubernetes/tmp/configuration
 }
 
-# missing_names NAMES: print those that the new certificate lacks.
+# missing_names NAMES: print those of these SANs, one per line, that the API server's certificate in the copy lacks.
 missing_names() {
     printf '%s\n' "$1" | grep -Fxv -e "$(certificate_names "$node_copy$pki/apiserver.crt")"
 }

@@ -9,7 +9,8 @@ waiting_static_pods() {
     kubelet_pods | static_pods_of | grep -v '"containerStatuses":' | sed 's/^{"metadata":{"name":"\([^"]*\)".*/\1/'
 }
 
-# annotate_mirror_pod SERVER POD JSON_VALUE: a kubelet may annotate its own pods through their status subresource.
+# annotate_mirror_pod SERVER POD JSON_VALUE: set the annotation upgrade-cp/nudged, or remove it with the value null. Prints curl's error
+# if that fails. A kubelet may annotate its own pods through their status subresource.
 annotate_mirror_pod() {
     curl_as /etc/kubernetes/kubelet.conf \
         --connect-timeout "$((2 * SLOWNESS))" --max-time "$((4 * SLOWNESS))" --fail --output /dev/null --request PATCH \

@@ -2,8 +2,8 @@
 
 include read-only-systemctl time-limits
 
-# run_on_overlay SCRIPT ARGUMENT…: run a shell script with a private /tmp, in-memory overlays on /etc/kubernetes and
-# /var/lib/kubelet, and a systemctl that only answers queries. Returns 90 if this node cannot mount them.
+# run_on_overlay SCRIPT ARGUMENT…: run the shell code SCRIPT with a private /tmp, in-memory overlays on /etc/kubernetes and
+# /var/lib/kubelet, and a systemctl that only answers queries. Returns its exit code, or 90 if this node cannot mount them.
 run_on_overlay() {
     # shellcheck disable=SC2016 # the inner shell expands these
     unshare --mount --propagation slave /bin/sh -c "$read_only_systemctl"'

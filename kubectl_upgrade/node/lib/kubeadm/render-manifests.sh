@@ -1,5 +1,9 @@
 # Render this control plane's files with a dry run of kubeadm. The plan, the trial and the upgrade all use this,
 # so they give kubeadm the same configuration and environment.
+#
+# The functions share these variables: `server` is the URL of this node's API server, `address` and `port` are its advertised endpoint,
+# and `configuration` is the YAML text of kubeadm's ClusterConfiguration. The argument KUBEADM is the binary to run, and PATCHES is a
+# directory of kubeadm patches, which need not exist.
 
 include node-binaries local-apiserver saved-objects static-pod common kubeconfig probe-cache yaml time-limits
 
@@ -8,7 +12,8 @@ patches=/etc/kubernetes/patches
 # cluster_configuration SERVER: print the ClusterConfiguration in the ConfigMap kubeadm-config, decoded from its JSON string.
 cluster_configuration() (
     call_api kubelet.conf "$1$config_maps/kubeadm-config?pretty=true" || die "$1$config_maps/kubeadm-config answered $code"
-    # \x01 stands in for an escaped backslash, so that no escape is decoded twice
+    # The response has a line such as `"ClusterConfiguration": "apiServer: {}\napiVersion: …",`. While its escapes are decoded, \x01
+    # stands in for an escaped backslash, so that none is decoded twice.
     text=$(printf '%s\n' "$answer" | sed -n 's/^ *"ClusterConfiguration": "\(.*\)",\{0,1\}$/\1/p' | head -n 1 |
         sed 's/\\\\/\x01/g; s/\\n/\n/g; s/\\r/\r/g; s/\\t/\t/g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/\\u0026/\&/g')
     case $text in *\\*) die "the ConfigMap kubeadm-config contains a control character" ;; esac
@@ -59,7 +64,7 @@ proxy_variables() {
     fi
 }
 
-# with_proxies COMMAND…: run it in a clean environment that has these variables.
+# with_proxies COMMAND…: run it in a clean environment that has the variables from proxy_variables.
 with_proxies() {
     local variable
     while IFS= read -r variable; do
@@ -70,8 +75,9 @@ END
     env -i "PATH=$PATH" HOME=/root LC_ALL=C "SLOWNESS=$SLOWNESS" "$@"
 }
 
-# kubeadm_input PATCHES: print a file for `kubeadm init --config`. PATCHES is a directory, which need not exist.
-# Among the manifests only etcd's has the node's name. The fallback adds no name to the API server's certificate.
+# kubeadm_input PATCHES: print a file for `kubeadm init --config`: an InitConfiguration for this node, followed by `configuration`. The
+# node's name is taken from etcd's manifest, the only one that contains it. Without that, the name is `kubernetes`, which adds no SAN to
+# the API server's certificate.
 kubeadm_input() {
     echo "apiVersion: $(configuration_value apiVersion)"
     echo "kind: InitConfiguration"
@@ -81,9 +87,11 @@ kubeadm_input() {
     printf '%s\n' --- "$configuration"
 }
 
-# kubeadm_dry_run KUBEADM PATCHES ARGUMENT…: run `kubeadm init phase ARGUMENT…` on `configuration`. Print its output, then
-# `rendered COMPONENT BASE64` for each manifest that it has written. It sees /etc/kubernetes read-only, and writes to a private
-# tmpfs. With an external CA it requires a super-admin.conf, which joined control planes do not have.
+# kubeadm_dry_run KUBEADM PATCHES ARGUMENT…: run `kubeadm init phase ARGUMENT…` on `configuration`. Print its output, then `rendered
+# COMPONENT BASE64` for each manifest that it has written. Returns its exit code.
+#
+# kubeadm runs in a private mount namespace, where /etc/kubernetes is a tmpfs with links to a read-only mount of the real directory. That
+# allows adding a super-admin.conf, which kubeadm requires with an external CA, and which joined control planes do not have.
 kubeadm_dry_run() {
     local binary="$1" input
     input=$(kubeadm_input "$2")

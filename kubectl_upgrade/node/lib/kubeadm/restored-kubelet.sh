@@ -2,7 +2,8 @@
 
 include kubeadm-flags kubelet-args kubelet-edits
 
-# keep_kubelet_edits ROOT: add them to the files that were extracted to this directory. A file without such edits is not changed.
+# keep_kubelet_edits ROOT: apply the node's current edits to config.yaml and kubeadm-flags.env below ROOT, the directory that the backup
+# was extracted to. A file without such edits is not changed.
 keep_kubelet_edits() {
     [ ! -e "$1$kubeadm_kubelet_config" ] || _keep_edited_fields "$1$kubeadm_kubelet_config"
     if [ -e "$1$flags_file" ] && [ -e "$flags_file" ]; then
@@ -10,6 +11,8 @@ keep_kubelet_edits() {
     fi
 }
 
+# _keep_edited_fields FILE: give the backup's config.yaml the current values of the edited fields. If any differs, the file is rewritten
+# as sorted lines `NAME: JSON`. In the awk program, the later line for a name wins, and null deletes the field.
 _keep_edited_fields() {
     local saved
     find_kubelet_edits
@@ -29,7 +32,9 @@ _own_flags() {
     kubeadm_flags "$1" | cut -f 1,2 | grep -Ev "^($_removed_by_upgrades|feature-gates)	"
 }
 
-# An edited file stays, and gets back what the upgrade has removed.
+# _keep_edited_flags FILE: if the node's kubeadm-flags.env has been edited since the backup, overwrite FILE, the backup's version, with
+# it. Then restore the backup's values of the flags that an upgrade removes, and of --feature-gates unless a gate has been added or
+# changed since.
 _keep_edited_flags() {
     local new_gates names="$_removed_by_upgrades" restored
     new_gates=$(kubeadm_flag_gates "$flags_file" | tr , '\n' | grep . | grep -Fxv -e "$(kubeadm_flag_gates "$1" | tr , '\n')")

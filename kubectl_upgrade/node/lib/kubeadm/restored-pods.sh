@@ -3,6 +3,10 @@
 
 include static-pod-health timed-logs container-runtime component-processes static-pod tagged-lines common
 
+# The directory with these files for each component:
+#   COMPONENT.previous   the checksum of its manifest before kubeadm started
+#   COMPONENT.health     why it was down at the last examination
+#   COMPONENT.failures   one empty line for each consecutive examination at which it was down
 _watched=$UPGRADE_CP_KEEP/watched-pods
 
 # Remember the manifests, before kubeadm starts. Returns 1 if the node has none, or if they cannot be recorded.
@@ -15,6 +19,7 @@ record_previous_manifests() {
     done
 }
 
+# _has_previous_manifest COMPONENT: is its manifest the same as before kubeadm started?
 _has_previous_manifest() {
     [ "$(cksum 2>/dev/null <"$manifests/$1.yaml")" = "$(cat "$_watched/$1.previous" 2>/dev/null)" ]
 }

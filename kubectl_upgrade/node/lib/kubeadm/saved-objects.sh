@@ -3,12 +3,13 @@
 include kubeconfig local-apiserver
 
 apps=/apis/apps/v1/namespaces/kube-system
-# in the archive it is among the kubelet's files, which a recovery leaves out
+# Where save_objects writes, relative to its directory. In a backup's archive it is among the kubelet's files, which a recovery omits.
 objects_file=var/lib/kubelet/upgrade-cp-objects
 # shellcheck disable=SC2034 # not every script uses it
 fix_apiserver="check that the API server on this node is healthy, then apply again"
 
-# request_as_admin CURL_ARGUMENT…: see call_api.
+# request_as_admin CURL_ARGUMENT…: send a request with admin.conf. Sets `code` to the HTTP status and `answer` to the body, and returns 1
+# unless the request has succeeded.
 request_as_admin() {
     call_api admin.conf --max-time "$((20 * SLOWNESS))" "$@"
 }
@@ -27,8 +28,8 @@ await_apiserver() {
     done
 }
 
-# save_objects DIRECTORY [ATTEMPTS]: write a line `PATH JSON` for each object that exists into a file below the directory. If one cannot be
-# read, set `why` and return 1.
+# save_objects DIRECTORY [ATTEMPTS]: write a line `API_PATH JSON` for each of these objects that exists to DIRECTORY/$objects_file. After
+# ATTEMPTS failed requests in total, 10 by default, or if the API server cannot be called at all, set `why` to the reason and return 1.
 save_objects() {
     local saved="$1/$objects_file" server failures=0 path answer code
     mkdir -p "${saved%/*}" && true >"$saved" || return 1

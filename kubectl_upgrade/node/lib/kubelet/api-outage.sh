@@ -2,6 +2,7 @@
 
 include kubeconfig kubelet-api
 
+# Does the API server that the kubelet uses answer /readyz successfully?
 _api_is_ready() {
     local answer why
     if lacks_client_certificate /etc/kubernetes/kubelet.conf; then

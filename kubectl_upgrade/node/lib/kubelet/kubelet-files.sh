@@ -20,7 +20,8 @@ print_kubelet_files() {
         find -H /etc/kubernetes/patches \( -name '*.json' -o -name '*.yaml' \) 2>/dev/null | print_files patch
 }
 
-# Print `kubelet-flag NAME VALUE FILE` for the output of as_flags. Only values that checks need leave the node.
+# Read lines NAME<tab>VALUE<tab>FILE from as_flags, and print `kubelet-flag NAME VALUE FILE` for each. Only values that checks need leave
+# the node: the others are printed as `-`.
 print_kubelet_flags() {
     awk -F '\t' 'NF {
         gsub(/ /, "", $2)

@@ -3,8 +3,8 @@
 
 include kubelet-args
 
-# kubelet_accepts_flags KUBELET [SKIPPED_FILE]: let this binary parse the flags of each file. Prints each file that it rejects, and why.
-# Returns 124 after a timeout.
+# kubelet_accepts_flags KUBELET [SKIPPED_FILE]: run this binary with --help and the flags of each unit, drop-in and environment file
+# except SKIPPED_FILE. Prints each file whose flags it rejects, and why. Returns 1 if there is such a file, and 124 after a timeout.
 kubelet_accepts_flags() {
     local binary="$1" skipped="${2-}" args result=0 file arg error
     args=$(kubelet_unit_args) ||

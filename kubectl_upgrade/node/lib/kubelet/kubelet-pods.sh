@@ -15,8 +15,9 @@ kubelet_pods() {
         "https://$(local_host "$(kubelet_setting address address)"):${port:-10250}/pods" 2>&1 </dev/null
 }
 
-# Filter that list for static pods, one line of JSON each. Only static pods have a uid without dashes. Labels and annotations cannot
-# imitate one, because quotes inside a string are escaped.
+# Read the output of kubelet_pods, and print one line for each static pod, which starts like this:
+#   {"metadata":{"name":"etcd-cp1","namespace":"kube-system","uid":"<32 hexadecimal digits>",
+# Only static pods have a uid without dashes. Labels and annotations cannot imitate one, because quotes inside a string are escaped.
 all_static_pods_of() {
     sed 's/{"metadata":{"name":/\n&/g' | grep -E '^[{]"metadata":[{]"name":"[a-z0-9.-]+","namespace":"[a-z0-9-]+","uid":"[0-9a-f]{32}",'
 }
