@@ -110,6 +110,7 @@ app = typer.Typer(
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},
 )
+# placeholders, so that typer knows the names; `_Commands.resolve_command` imports the real command
 for _name, _help in COMMANDS.items():
     app.command(_name, short_help=_help)(lambda: None)
 
@@ -146,6 +147,7 @@ def command_first(words: list[str]) -> list[str]:
 
 
 def _has_value(following: list[str]) -> bool:
+    """Whether the first of the words after an unknown flag is its value, because the command only comes later."""
     first, *rest = following or [""]
     return first not in COMMANDS and not first.startswith("-") and any(word in COMMANDS for word in rest)
 

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
 # https://pkg.go.dev/github.com/spf13/cobra#ShellCompDirective
 _NO_SPACE, _NO_FILES = 2, 4
-# metavar → cobra's answer, with which the shell lists files of these types, any file, or directories itself
+# metavar → cobra's answer that lets the shell complete paths itself: `:8` files with these suffixes, `:0` any file,
+# `:16` directories
 _FILES = {"PLAN": ["yaml", "yml", ":8"], "NEWER": ["yaml", "yml", ":8"], "FILE": [":0"], "DIR": [":16"]}
 
 

@@ -34,6 +34,7 @@ class Topic(StrEnum):
 
 
 LISTED_BY_OPTIONS = (Topic.CONNECTION, Topic.NODES, Topic.RARE)
+# the type that typer prints after a flag without a metavar, such as ` <str>`; it is removed
 _PYTHON_TYPE = re.compile(r" <(str|path|list\[\w+\])>$")
 # typer's notation, as in `[default: 0; 0<=x<=10000]`. The error for a value outside of it names the limits.
 _RANGE = re.compile(r"; [\d.<=]*x[<>=][\d.=]+(?=\]$)|  \[[\d.<=]*x[<>=][\d.=]+\]$")
@@ -65,7 +66,10 @@ def write_flags(parameters: Iterable[Any], context: Any, formatter: Any) -> None
 
 
 def _wrapped(text: str, width: int) -> str:
-    """Typer would break a flag at its hyphens, but it leaves a paragraph alone that begins with a backspace."""
+    """Wrap the paragraphs of a text, without breaking flags at their hyphens as typer would.
+
+    Each paragraph then begins with a backspace, which tells typer to leave it as it is.
+    """
     return "\n\n".join(
         paragraph if paragraph.startswith("\b") else f"\b\n{fill(paragraph, width, break_on_hyphens=False)}"
         for paragraph in text.split("\n\n")

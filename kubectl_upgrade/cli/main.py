@@ -35,7 +35,7 @@ def main() -> None:
 
 
 def collect_garbage_less_often() -> None:
-    """By default, each list of a large cluster's pods makes the collector scan all objects of the run."""
+    """Raise the collector's threshold. By default, each list of a large cluster's pods makes it scan all objects."""
     gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
 
 

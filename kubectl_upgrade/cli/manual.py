@@ -23,6 +23,7 @@ _PAGES = {
     for pattern in _PATTERNS
     for file in sorted(_ROOT.glob(pattern))
 }
+# a block of Markdown: a fenced code block, or consecutive lines that are not empty
 _BLOCK = re.compile(r"^```.*?^```|^[^\n]+(?:\n[^\n]+)*", re.MULTILINE | re.DOTALL)
 _HEADING = re.compile(r"(#+) (.+)")
 _LINK = re.compile(r"!?\[([^][]+)\]\(([^)]+)\)")
@@ -63,6 +64,7 @@ def sections_about(name: str) -> list[str]:
 
 
 def _without_directory(name: str) -> str:
+    """Normalize a name: `docs/guides/recovery.md#lost-quorum` → `recovery/lost-quorum`."""
     return re.sub(r"^(docs/)?(guides/|reference/|internals/)?|\.md", "", name.lower()).replace("#", "/")
 
 
@@ -71,6 +73,7 @@ def _anchor(heading: str) -> str:
 
 
 def _blocks(page: str) -> list[str]:
+    """Split a page into headings, paragraphs, tables and code blocks, with its links rewritten for a terminal."""
     markdown = re.sub(r"<!--.*?-->", "", _PAGES[page].read_text(encoding="utf-8"))
     return _BLOCK.findall(_LINK.sub(lambda link: _describe_link(page, link), markdown))
 
@@ -89,7 +92,7 @@ def _section(blocks: list[str], anchor: str) -> Iterator[str]:
 
 
 def _as_text(block: str) -> str:
-    """Code is indented. Any other paragraph, list item or cell of a table becomes one line."""
+    """Format a block for a terminal: code is indented, and each paragraph, list item or table cell becomes one line."""
     if block.startswith("```"):
         return "\n".join(f"    {line}" for line in block.splitlines()[1:-1])
     if block.startswith("    "):
@@ -110,6 +113,7 @@ def _rows(table: str) -> list[list[str]]:
 
 
 def _describe_link(page: str, link: re.Match[str]) -> str:
+    """Return a link's text, followed by its URL, by the `explain` command for its page, or by its file's path."""
     text, target = link.groups()
     if "://" in target:
         return f"{text} ({target})"

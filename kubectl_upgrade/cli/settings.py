@@ -81,6 +81,7 @@ def _matching(pattern: str, expected: str) -> Callable[[str], str]:
 
 
 def _destinations(text: str) -> str:
+    """Validate a value of --ssh-to, and return it unchanged."""
     from kubectl_upgrade.world.login.destination import parse_destinations
 
     parse_destinations(text)

@@ -34,6 +34,7 @@ def decoder(hint: Any) -> Decoder:
 
 @cache
 def _decoder(hint: Any) -> Decoder:
+    """Build the decoder for a type hint, from the decoders of its parts."""
     if hint is Version:
         return _text(VERSION, Version.parse)
     if hint is bool:
@@ -70,6 +71,7 @@ def _annotated(base: Any, mark: object) -> Decoder:
 
 
 def _text(pattern: Pattern, make: Callable[[str], Any]) -> Decoder:
+    """A decoder for strings that match the pattern. `make` converts them, for example to a Version."""
     matches = re.compile(pattern.regex).fullmatch
 
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
@@ -127,6 +129,7 @@ def _list(item: Decoder, size: Size) -> Decoder:
 
 
 def _either(by_kind: Mapping[type, Decoder]) -> Decoder:
+    """A decoder for a union. The value's own type (string, list or mapping) selects the member that decodes it."""
     names: dict[type, str] = {str: "a string", list: "a list", dict: "a mapping"}
 
     def decode(value: object, where: Where, problems: list[Problem]) -> Any:
@@ -148,6 +151,7 @@ def _kind(hint: Any) -> type:
 
 
 def _object(cls: Any) -> Decoder:
+    """A decoder that builds the dataclass `cls` from a mapping, and reports unknown and missing fields."""
     fields = {field.key: (field.name, decoder(field.type)) for field in fields_of(cls)}
     required = [field for field in fields_of(cls) if field.required]
 

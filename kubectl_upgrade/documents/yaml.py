@@ -26,7 +26,8 @@ MAX_VALUES = 100_000
 _VERSION = (1, 2)
 _SAVE = "save it as UTF-8"
 _INSTEAD_OF = {"\t": "indent with spaces", "\r": "save the file with LF or CRLF line endings"}
-# Tabs and single carriage returns do not look the same in all viewers. CRLF is allowed: git writes it on Windows.
+# An invisible character other than a line ending. That includes tabs and single carriage returns, which do not look the
+# same in all viewers. CRLF is allowed: git writes it on Windows.
 _UNSEEN = re.compile(rf"[{UNSEEN}](?<!\n)(?<!\r(?=\n))")
 # a line up to the `#` that starts its comment
 _COMMENT = re.compile(r"""(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^"'])*?(?<!\S)#""")
@@ -134,8 +135,9 @@ def _visible_text(data: bytes, *, own: bool) -> str:
 
 
 def _unseen_outside_comments(text: str) -> re.Match[str] | None:
-    """The first invisible character, except tabs and formatting characters after the `#` of a comment. Line separators
-    would end the comment.
+    """Find the first invisible character, but allow tabs and formatting characters inside comments.
+
+    Other characters are refused there too, because a line separator would end the comment.
     """
     comment_end = 0
     for match in _UNSEEN.finditer(text):
@@ -188,6 +190,7 @@ class _Composer:
         return Document(data, self.positions, self.keys)
 
     def value(self, event: Any, where: Where) -> Plain:
+        """Build the value that begins with this event, and consume its further events. `where` is its path."""
         self.admit(event, where)
         self.positions[where] = _position(event)
         if isinstance(event, yaml.AliasEvent):
@@ -231,6 +234,7 @@ class _Composer:
         return key
 
     def admit(self, event: Any, where: Where) -> None:
+        """Raise DocumentError if the event has a tag or a forbidden anchor, or exceeds a limit."""
         if event.anchor is not None and not self.may_be_named(event):
             raise DocumentError(
                 _position(event), "anchors and aliases are not supported", "write the value out in full"
@@ -245,6 +249,7 @@ class _Composer:
             raise DocumentError(_position(event), f"more than {MAX_VALUES} values")
 
     def may_be_named(self, event: Any) -> bool:
+        """Whether the event's anchor or alias is allowed: only for scalars, and only with `anchors`."""
         if isinstance(event, yaml.AliasEvent):
             return event.anchor in self.named
         return self.anchors and isinstance(event, yaml.ScalarEvent)

@@ -42,6 +42,7 @@ def write_yaml(fields: dict[str, Any]) -> Iterator[str]:
 
 
 def _lines(value: Any) -> Iterator[str]:
+    """Yield the lines of a value: in block style if it is too large for one line, and otherwise in flow style."""
     if isinstance(value, dict) and not _fits_a_line(value):
         yield from write_yaml(value)
     elif isinstance(value, list) and any(map(_has_own_line, value)):
@@ -64,6 +65,7 @@ def _field(key: str, value: Any) -> Iterator[str]:
 
 
 def _inline(value: Any) -> str:
+    """Return a value on one line, in flow style: `{name: cp1, ports: [80, 443]}`."""
     if isinstance(value, dict):
         return f"{{{', '.join(f'{_inline(key)}: {_inline(part)}' for key, part in value.items())}}}"
     if isinstance(value, list):
@@ -86,12 +88,16 @@ def _quoted(text: str) -> str:
 
 
 def _has_own_line(part: Any) -> bool:
-    """Does this part of a list go on a line of its own? Names do not."""
+    """Whether a list item needs its own line. Mappings do, and strings with a space or a slash; plain names do not."""
     return isinstance(part, dict) or (isinstance(part, str) and (" " in part or "/" in part))
 
 
 def _fits_a_line(mapping: dict[str, Any]) -> bool:
-    """Does the mapping go on one line? Short ones do, if they contain no further mappings. Those of steps may."""
+    """Whether a mapping is written on one line. It never is if it has a list whose items need their own lines.
+
+    Otherwise, a plan's step (which has the key `do`) is, if the mappings in it are. Any other mapping must be short,
+    and contain no further mapping.
+    """
     lists = [value for value in mapping.values() if isinstance(value, list)]
     if any(_has_own_line(part) for parts in lists for part in parts):
         return False

@@ -50,7 +50,11 @@ class _OnlyHttps(urllib.request.HTTPRedirectHandler):
 
 @dataclass(slots=True)
 class Files:
-    """The files of one download."""
+    """Downloads files into one directory, and collects their entries for its index in `listed`.
+
+    In all methods, `path` is relative to the directory, and `identity` has further fields of the file's entry: its
+    `name`, `version` and `architecture`.
+    """
 
     directory: Path
     report: Callable[[str], None]
@@ -84,7 +88,10 @@ class Files:
         return local
 
     def fetch_verified(self, url: str, path: str, **identity: str) -> Path:
-        """Download a file with its checksum. Like a node, it accepts either algorithm, and the output of sha256sum."""
+        """Download URL.sha256 or URL.sha512, and then the file, which must match it. Returns the file's local path.
+
+        As on a node, the checksum file may have only the hash, or the output of sha256sum.
+        """
         for algorithm in ("sha256", "sha512"):
             try:
                 published = self.fetch(f"{url}.{algorithm}", f"{path}.{algorithm}", None, **identity)
@@ -97,7 +104,7 @@ class Files:
 
 @contextmanager
 def writing(path: Path) -> Iterator[BinaryIO]:
-    """Write a file under a temporary name."""
+    """Open a temporary file, and rename it to `path` if the block succeeds."""
     partial = path.with_name(f"{path.name}.partial")
     path.parent.mkdir(parents=True, exist_ok=True)
     partial.unlink(missing_ok=True)
@@ -122,7 +129,10 @@ def _copy_with_retries(url: str, file: BinaryIO) -> None:
 
 
 def _copy(url: str, file: BinaryIO) -> str:
-    """Returns why it has failed, if another attempt may work. urllib reads the usual proxy variables."""
+    """Download the URL into the file once. Returns "" on success, or the reason of a failure that is worth a retry.
+
+    urllib reads the usual proxy variables.
+    """
     opener = urllib.request.build_opener(_OnlyHttps)
     opener.addheaders = [("User-Agent", "kubectl-upgrade-cp")]
     file.seek(0)

@@ -24,7 +24,10 @@ class Sources:
 
 
 def fill_directory(files: Files, wanted: Downloads, architectures: Collection[str], sources: Sources) -> DownloadIndex:
-    """Raises PreflightError if a source lacks something that is needed, and AccessError if it cannot be reached."""
+    """Download the packages, binaries and images for each architecture, then write the index and return it.
+
+    Raises PreflightError if a source lacks something that is needed, and AccessError if it cannot be reached.
+    """
     earlier = _remove_damaged_files(files)
     for kind in sorted({download.kind for download in wanted.found} & {"deb", "rpm"}):
         repositories = Repositories(files, sources.packages_url, kind)
@@ -57,7 +60,7 @@ def fill_directory(files: Files, wanted: Downloads, architectures: Collection[st
 
 
 def _remove_damaged_files(files: Files) -> str:
-    """Those of an earlier download. Returns its digest, if there is one."""
+    """Delete the damaged files of an earlier download. Returns the digest of its index, or "" if there is none."""
     if not (files.directory / INDEX_FILE).exists():
         return ""
     try:
@@ -71,6 +74,8 @@ def _remove_damaged_files(files: Files) -> str:
 
 
 def _fetch_packages(repositories: Repositories, wanted: Downloads, architecture: str) -> None:
+    """Download the packages of each target version, and the installed kubelets, which a failed upgrade restores."""
+
     def versions_of(name: str) -> set[Version]:
         return {
             Version.parse(download.version)

@@ -16,12 +16,14 @@ from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 _ARCHIVE = "kubernetes-src.tar.gz"
 _CONSTANTS = "cmd/kubeadm/app/constants/constants.go"
 _TAG = r'"([A-Za-z0-9][A-Za-z0-9._-]*)"'
-# a key of SupportedEtcdVersion: a minor version, or its distance from kubeadm's own
+# A key of the Go map SupportedEtcdVersion is a minor version, or its distance from kubeadm's own:
+# `34: "3.6.4-0",` or `uint8(getSkewedKubernetesVersion(-1).Minor()): "3.6.4-0",`
 _ETCD_KEY = r"(?:(\d+)|uint8\(getSkewedKubernetesVersion\(([-+]?\d+)\)\.Minor\(\)\))"
 
 
 def published_image_tags(version: Version, binaries_url: str, report: Callable[[str], None]) -> dict[str, str]:
     """Image name → the tag that this release of kubeadm uses. Raises PreflightError if the source does not say."""
+    # cut the URL after the directory with the version, which removes `/bin/linux/{arch}`
     release_url = re.sub(r"(\{version\}[^/]*).*", r"\1", binaries_url).replace("{version}", version.bare)
     try:
         with TemporaryDirectory() as scratch:
@@ -44,6 +46,7 @@ def _constants(archive: Path) -> str:
 
 
 def _tags(constants: str, minor: int) -> dict[str, str]:
+    """Return the tags of coredns, etcd and pause from constants.go, which has lines like `PauseVersion = "3.10"`."""
     coredns = re.search(rf"^\s*CoreDNSVersion += {_TAG}", constants, re.MULTILINE)
     pause = re.search(rf"^\s*PauseVersion += {_TAG}", constants, re.MULTILINE)
     etcd = _etcd_table(constants, minor)
@@ -55,7 +58,7 @@ def _tags(constants: str, minor: int) -> dict[str, str]:
 
 
 def _etcd_table(constants: str, minor: int) -> dict[int, str]:
-    """Minor version → its tag of etcd. An entry in an unknown form may be the right one, so it fails."""
+    """Return minor version → etcd tag. Raises ParseError for an entry in an unknown form: it may be the needed one."""
     table = constants.partition("SupportedEtcdVersion = map[uint8]string{")[2].partition("}")[0]
     tags = {}
     for line in filter(None, (line.partition("//")[0].strip() for line in table.splitlines())):

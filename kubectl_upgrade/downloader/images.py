@@ -16,7 +16,7 @@ from kubectl_upgrade.model.host.download_index import image_path
 
 
 def find_skopeo() -> str:
-    """Its path. Raises UsageError if it is not installed."""
+    """Return the path of skopeo. Raises UsageError if it is not installed."""
     if skopeo := shutil.which("skopeo"):
         return skopeo
     raise UsageError(
@@ -44,7 +44,7 @@ def fetch_image(files: Files, image: str, architecture: str) -> None:
 
 
 def _copy(image: str, architecture: str, blobs: Path) -> None:
-    """The format `dir` keeps the manifest and the layers as they are."""
+    """Download an image into `blobs`, in skopeo's format `dir`, which keeps the manifest and the layers as they are."""
     platform = ("--override-os", "linux", "--override-arch", architecture)
     command = [find_skopeo(), *platform, "copy", "--retry-times", "2", f"docker://{image}", f"dir:{blobs}"]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
@@ -53,14 +53,17 @@ def _copy(image: str, architecture: str, blobs: Path) -> None:
         if re.search(r"manifest unknown|no image found|artifact \S+ not found", done.stderr):
             raise NotPublishedError(message)
         raise AccessError(message, f"fix that error, then {RETRY}")
-    # skopeo copies an image with a single platform whatever that is
+    # skopeo copies a single-platform image even if it is for another architecture, so check that
     config = json.loads((blobs / "manifest.json").read_bytes())["config"]["digest"].removeprefix("sha256:")
     if (actual := json.loads((blobs / config).read_bytes()).get("architecture")) != architecture:
         raise NotPublishedError(f"the registry has {image} only for {actual}, and not for {architecture}")
 
 
 def _write_archive(blobs: Path, tag: str, file: BinaryIO) -> None:
-    """The same image always gives the same bytes. It has only a tag, to which a node adds its cluster's repository."""
+    """Write the image in `blobs` as an OCI archive. The same image always gives the same bytes.
+
+    The archive names the image only by its tag, to which a node adds its cluster's repository.
+    """
     manifest = (blobs / "manifest.json").read_bytes()
     digest = hashlib.sha256(manifest).hexdigest()
     descriptor = {

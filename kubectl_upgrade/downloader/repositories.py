@@ -1,4 +1,7 @@
-"""Copies a part of a package repository. Its signed index stays unchanged, so nodes verify it as usual."""
+"""Copies a part of a package repository. Its signed index stays unchanged, so nodes verify it as usual.
+
+Kubernetes has one repository for each minor version, which is called `line` here, such as `v1.35`.
+"""
 
 import gzip
 import lzma
@@ -27,6 +30,7 @@ _KEYS = {"deb": "Release.key", "rpm": "repodata/repomd.xml.key"}
 _SIGNATURES = {"deb": "InRelease", "rpm": "repodata/repomd.xml.asc"}
 # where a package manager's name differs from Kubernetes'
 _ARCHITECTURES = {"ppc64el": "ppc64le", "x86_64": "amd64", "aarch64": "arm64"}
+# a line of InRelease that names a package list: ` SHA256 SIZE Packages.gz`
 _PACKAGE_LISTS = re.compile(r"^ ([0-9a-f]{64}) +[0-9]+ (Packages(?:\.gz|\.xz|\.zst)?)$", re.MULTILINE)
 _MALFORMED = (ValueError, LookupError, EOFError, ET.ParseError, gzip.BadGzipFile, zlib.error, lzma.LZMAError)
 
@@ -49,7 +53,10 @@ class Repositories:
     _indexes: dict[str, list[_Package]] = field(default_factory=dict)
 
     def fetch_package(self, line: str, name: str, version: str, architecture: str) -> None:
-        """`version` may be `latest`. Any revision of a kubelet may be the installed one, so all of those are copied."""
+        """Download the newest revision of a package's version, which may be `latest`.
+
+        For the kubelet, download all revisions, because any of them may be the installed one.
+        """
         offered = [
             package
             for package in self._index(line)
@@ -66,7 +73,7 @@ class Repositories:
             )
 
     def fetch_newest_key(self) -> None:
-        """Only the repositories of supported minor versions get the key's new expiry dates."""
+        """Download the signing key of the newest repository: those of old minors do not get its new expiry dates."""
         for minor in reversed(known_minors()):
             with suppress(NotPublishedError):
                 self.files.fetch(self._url(f"v{minor}", _KEYS[self.kind]), f"{self.kind}/newest/key")
@@ -93,6 +100,7 @@ class Repositories:
         return max((*own, *renewed), key=lambda key: key.valid_until) if own else None
 
     def _index(self, line: str) -> list[_Package]:
+        """Return the packages of a repository. The first call downloads its index and its key."""
         if line not in self._indexes:
             read = self._read_deb_index if self.kind == "deb" else self._read_rpm_index
             try:
@@ -134,7 +142,7 @@ class Repositories:
 
 
 def _signers(keyring: Path, signature: Path) -> tuple[SigningKey, ...]:
-    """Empty for what is not a keyring, such as a mirror's error page."""
+    """Return the keys in the keyring that made the signature; none if the file is no keyring, such as an error page."""
     with suppress(ValueError, IndexError, FileNotFoundError):
         return signing_keys(dearmored(keyring.read_bytes()), dearmored(signature.read_bytes()))
     return ()

@@ -32,7 +32,10 @@ class UndrainedNodes:
 
 
 def undrained_nodes(past: JournalState) -> UndrainedNodes | None:
-    """None if there are none. A node that another stage has drained is only named with the pods that have changed."""
+    """Return the nodes that were upgraded without a drain, and their changed pods; None if there are no such nodes.
+
+    A node that was drained in another stage is included only if some of its pods have changed.
+    """
     drained = {step.target for step in map(StepId.parse, filter(_is_drain, past.steps_begun))}
     stages = [(TargetId.parse(subject).target, pods) for subject, pods in past.changed_pods.items()]
     stages = [(node, pods) for node, pods in stages if pods or node not in drained]

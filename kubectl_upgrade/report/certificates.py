@@ -1,4 +1,7 @@
-"""Reports what has happened to the certificates of nodes in a run, from the inspections in its journal."""
+"""Reports what has happened to the certificates of nodes in a run, from the inspections in its journal.
+
+An *inspection* is a journal entry with the expiry dates and names of a node's certificates, and its version of etcd.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -55,11 +58,12 @@ class Inspections:
         self._nodes: dict[str, _Node] = {}
 
     def take(self, inspected: journal_event.NodeInspected) -> None:
+        """Record an inspection. Call this and `note_step` in the order of the journal."""
         node = self._nodes.setdefault(inspected.subject, _Node())
         node.first, node.last, node.changed_after_last = node.first or inspected, inspected, False
 
     def note_step(self, begun: StepId) -> None:
-        """Note that a step has started."""
+        """Record that a step has started, if it is one that may change the node's certificates."""
         if begun.step in RENEWING_STEPS or (
             begun.step in _CONTROL_PLANE_STEPS and begun.target in self._control_planes
         ):
@@ -73,7 +77,7 @@ class Inspections:
         return {name: node.last.etcd for name, node in self._nodes.items() if node.last and node.last.etcd}
 
     def certificates(self, *, shared: bool) -> list[NodeCertificates]:
-        """`shared`: the journal lacks a part of the run."""
+        """Return what has changed on each node. `shared`: other clients have done a part of the run."""
         names = sorted(self._nodes, key=natural_sort_key)
         return [_compare(name, self._nodes[name], shared=shared) for name in names]
 
@@ -112,6 +116,7 @@ def certificate_lines(nodes: Iterable[NodeCertificates]) -> list[str]:
 
 
 def _statements(node: NodeCertificates) -> Iterator[tuple[str, str]]:
+    """Yield pairs of what has happened and its details, such as (`renewed`, `valid until ...`)."""
     expiries: dict[str, list[str]] = {}
     for each in node.renewed:
         dates = dict.fromkeys(str(at.date()) for at in (each.after, each.before))

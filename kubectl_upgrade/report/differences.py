@@ -1,4 +1,7 @@
-"""The wording of differences, for `prepare` and for the reports of runs."""
+"""Describes how an upgrade changes manifests, kubelet configurations and ConfigMaps, for `prepare` and for reports.
+
+A *trial*, the test of the new version before the upgrade, renders these documents. A *hop* is one version's upgrade.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

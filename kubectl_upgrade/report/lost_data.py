@@ -13,7 +13,7 @@ from kubectl_upgrade.text.formatting import some_of, visible
 LOST_DATA = "Lost local data"
 # `sha256:` and the 12 digits that container tools print
 _SHORT_DIGEST = 19
-# its epoch
+# a run's epoch after its first takeover: it starts at 1, and rises whenever another client takes the run over
 _FIRST_TAKEOVER = 2
 
 
@@ -28,7 +28,7 @@ class RunLosses:
 
 
 def losses_of(plan: Plan, past: JournalState) -> RunLosses:
-    """According to this client's journal."""
+    """Return the losses in this client's journal, and those that may have happened before it took the run over."""
     data, expected = list(past.losses), plan.applications and plan.applications.data
     named = set(plan.may_lose)
     if expected:

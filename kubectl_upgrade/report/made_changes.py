@@ -55,7 +55,11 @@ class MadeChange:
 def made_changes(
     plan: Plan, past: JournalState, told: Mapping[str, Sequence[str]], etcd: Mapping[str, str]
 ) -> list[MadeChange]:
-    """`told`: node → the lines that its steps have recorded. `etcd`: control plane → its last known version of etcd."""
+    """Return the changes of a run. Nodes with the same change share an entry.
+
+    `told`: node → the lines that its steps have recorded. `etcd`: control plane → its last known version of etcd.
+    """
+    # (subject, node) → (before, after); a later step replaces the entry of an earlier one
     latest: dict[tuple[str, str], tuple[str, str]] = {}
     for target, step in _finished_steps(plan, past):
         for what, before, after in _of_step(plan, target, step):
@@ -66,6 +70,7 @@ def made_changes(
     for name, lines in told.items():
         latest |= {(what, name): (before, after) for what, before, after in _of_operating_system(lines)}
     changed = ((name, (what, before, after)) for (what, name), (before, after) in latest.items())
+    # leave out versions that have stayed the same
     return _grouped((name, change) for name, change in changed if change[1] != change[2] or not change[1])
 
 
@@ -87,7 +92,10 @@ def _grouped(changes: Iterable[tuple[str, _Statement]]) -> list[MadeChange]:
 
 
 def _finished_steps(plan: Plan, past: JournalState) -> Iterator[tuple[Target, Step]]:
-    """In the order of the plan. After a takeover, the journal has the targets that were done, but not their steps."""
+    """Yield each finished step of the stages that change the cluster, with its target, in the order of the plan.
+
+    After a takeover, the journal says which targets were done but lacks their steps, so all of these count as finished.
+    """
     for hop, stage, targets in stages_of(plan):
         if stage.is_non_disruptive:
             continue
@@ -100,6 +108,7 @@ def _finished_steps(plan: Plan, past: JournalState) -> Iterator[tuple[Target, St
 
 
 def _of_step(plan: Plan, target: Target, step: Step) -> Iterator[_Statement]:
+    """Yield what a finished step has changed on its target."""
     version = str(getattr(step, "version", ""))
     if isinstance(target, ControlPlane) and ("apiserver" in step.CHANGES or isinstance(step, RewriteManifests)):
         emulated = getattr(step, "emulated", "none")
@@ -134,6 +143,7 @@ def _add_ons(plan: Plan) -> str:
 
 
 def _of_operating_system(told: Sequence[str]) -> Iterator[_Statement]:
+    """Yield the package updates, the kernel change and the reboot that a node's steps have recorded in these lines."""
     updates = {name: (old, new) for name, old, new, *_ in Tag.UPDATE.fields(told)}
     for name in updates.keys() & {"containerd", "containerd.io"}:
         yield "containerd", *updates.pop(name)

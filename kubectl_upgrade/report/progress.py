@@ -1,4 +1,8 @@
-"""Tracks the progress of a run from its events, and estimates the remaining time."""
+"""Tracks the progress of a run from its events, and estimates the remaining time.
+
+Each stage of a plan runs its steps on *targets*, which are usually nodes. Before a target is changed, it waits at its
+*gate* for the safety checks.
+"""
 
 from collections import Counter
 from dataclasses import dataclass, field
@@ -71,6 +75,7 @@ class ProgressTracker:
     number: int = 0
     """number of the stage, from 1; 0 before the first"""
     _left: dict[str, Target] = field(default_factory=dict)
+    """the targets of this stage that have not ended, by name"""
     _stages: list[tuple[Hop, Stage, tuple[Target, ...]]] = field(default_factory=list)
     _estimate: DurationEstimate = field(init=False)
     _after: float = 0.0

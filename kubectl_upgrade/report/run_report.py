@@ -1,4 +1,7 @@
-"""Builds the report of a run from its journal: stages, targets, applies, and the availability of the API and etcd."""
+"""Builds the report of a run from its journal: stages, targets, applies, and the availability of the API and etcd.
+
+An *apply* is one call of `apply` or `abort` that worked on the run. A *target* is what a stage runs its steps on.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -209,6 +212,7 @@ def run_report_of(run: str, entries: Sequence[Json]) -> RunReport | None:
 
 
 def _of_repair(plan: RepairPlan, report: RunReport, entries: Sequence[Json]) -> RunReport:
+    """Fill in the targets and stages of a repair's report, and return it."""
     restored = last_event(entries, journal_event.RestoreSource)
     source = restored.subject if restored else ""
     stages = {f"{HOP}/{stage.stage}": list(targets_of(plan, stage, source)) for stage in plan.stages}
@@ -252,6 +256,7 @@ class _Replay:
         self._inspections = Inspections(node.name for node in report.plan.control_planes)
 
     def all(self, entries: Sequence[Json]) -> Inspections:
+        """Replay the entries into the report and its targets. Returns the inspections of the nodes' certificates."""
         applies = self._report.applies
         for entry in decode_entries(entries):
             event, at = entry.event, datetime.fromisoformat(entry.at)
@@ -363,8 +368,13 @@ def _stages(stages: dict[str, list[str]], report: RunReport, entries: Sequence[J
 
 
 def _etcd(plan: Plan, report: RunReport) -> Iterator[tuple[datetime, int]]:
-    """Healthy members over time, from the steps of control planes. All are healthy before the first `mark-node`."""
+    """Yield the times at which the number of healthy etcd members is set, with that number.
+
+    It is inferred from the steps on control planes: all members are healthy at the first `mark-node`, one is down from
+    a step that may restart etcd, and all are healthy again when `wait-etcd` succeeds.
+    """
     members = len(plan.control_planes)
+    # the number that was yielded last; 0 before the first
     known = 0
     works = [work for target in report.targets if target.role == "control plane" for work in target.works]
     at_once = {name for name, step in STEPS.items() if issubclass(step, OneRestart)}

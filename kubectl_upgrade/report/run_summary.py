@@ -1,4 +1,7 @@
-"""What every report format says about a run: its headline, its audit record, its times, and what needs attention."""
+"""What every report format says about a run: its headline, its audit record, its times, and what needs attention.
+
+An *apply* is one call of `apply` or `abort` that worked on the run. Its result is `open` if it has recorded no end.
+"""
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
@@ -119,7 +122,10 @@ def impact_sections(report: RunReport) -> dict[str, list[str]]:
 
 
 def _has_recorded_losses(report: RunReport) -> bool:
-    """A run that has evicted pods has recorded their losses only if its plan lists the expected ones."""
+    """Whether the report's list of lost data is complete, so that an empty one means `none`.
+
+    That holds if the run has evicted no pods, or if its plan lists the expected losses, without which it records none.
+    """
     plan = report.plan
     has_evicted = any(work.step == DrainNode.NAME for target in report.targets for work in target.works)
     return isinstance(plan, Plan) and bool(

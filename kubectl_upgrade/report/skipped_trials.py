@@ -1,4 +1,8 @@
-"""The trials, forecasts and parts of the pod test that a run had to skip, for its summary and its report."""
+"""Lists the tests that a run had to skip, for its summary and its report.
+
+These are *trials* of the new version on a copy of the data, *forecasts* of the drains, parts of the test with a real
+pod, and *soaks* (waits after the first workers) during which no application ran on those workers.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -25,7 +29,7 @@ class SkippedTrial:
 
 
 def skipped_trials(reasons: Mapping[str, Sequence[str]]) -> list[SkippedTrial]:
-    """Group the reasons that a journal has for each step ID."""
+    """Group the nodes that skipped the same step for the same reason. `reasons`: step ID → why it skipped tests."""
     alike: dict[tuple[str, str, str], list[str]] = {}
     for step_id, step_reasons in reasons.items():
         for reason in step_reasons:

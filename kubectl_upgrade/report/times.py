@@ -53,6 +53,7 @@ def times_of(past: JournalState) -> dict[str, NodeTimes]:
         node = times.setdefault(step_id.target, NodeTimes())
         kind = kind_of(step_id.step)
         setattr(node, kind, getattr(node, kind) + seconds)
+    # the time between a target's steps counts as `prepare` in a stage that has such steps, and otherwise as `rest`
     preparing = {str(step.target_id) for step in map(StepId.parse, past.seconds) if kind_of(step.step) == "prepare"}
     for subject, seconds in past.between.items():
         node = times.setdefault(TargetId.parse(subject).target, NodeTimes())

@@ -1,4 +1,8 @@
-"""The sections of a summary or report about workloads: their comparison, and the health gate's excuses."""
+"""The sections of a summary or report about the health of workloads.
+
+The *comparison* says how their health at the end of a run differs from that at its start. The *health gate* stops a run
+when a workload gets worse. An *excuse* is its recorded reason for continuing anyway, such as a scale-down.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
@@ -20,7 +24,7 @@ def comparison_of(health: journal_event.Health | None) -> Comparison | None:
 
 
 def health_verdict(health: journal_event.Health | None) -> str:
-    """One sentence."""
+    """Return one sentence about the health of the workloads at the end of the run."""
     if health is None:
         return "The final comparison of the workloads was done by another client, whose report has the result."
     if comparison := comparison_of(health):
@@ -36,7 +40,10 @@ def gate_excuses(health: journal_event.Health | None) -> list[Excuse]:
 
 
 def all_excuses(health: journal_event.Health | None, skipped: Iterable[SkippedTrial]) -> list[Excuse]:
-    """The key `excuses` of the JSON report. Programs rely on it being empty only after a flawless run."""
+    """Return the gate's excuses, and one for each other unhealthy or unread workload and each skipped test.
+
+    This is the key `excuses` of the JSON report. Programs rely on it being empty only after a flawless run.
+    """
     excuses = gate_excuses(health)
     named = {excuse.subject for excuse in excuses if excuse.kind is not Kind.SCALED_DOWN}
     comparison = comparison_of(health) or Comparison(compared=0)
@@ -102,7 +109,10 @@ def first_lines(lines: Sequence[str], most: int | None) -> list[str]:
 
 
 def _problem_lines(problems: Sequence[Problem], excuses: Iterable[Excuse], most: int | None) -> list[str]:
-    """With a limit, a Node that is not Ready stands for the workloads that lack only its pods."""
+    """Return a line for each problem, with its excuse if it has one.
+
+    If `most` is set, workloads that only lack their pods on a NotReady Node get no line. That Node's line names them.
+    """
     beside = {excuse.subject: f"; {excuse.kind}: {excuse.evidence}" for excuse in excuses}
     lines = []
     for problem in problems:

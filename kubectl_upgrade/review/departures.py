@@ -38,6 +38,7 @@ def departures(plan: Plan) -> tuple[Departure, ...]:
 
 
 def _departure(change: Change, stage: str) -> Departure:
+    """Describe a change for a reviewer: `steps[drain-node].timeoutSeconds` becomes `step drain-node timeoutSeconds`."""
     name = change.path.replace("steps[", "step ").replace("].", " ").removesuffix("]") or f"stage {stage}"
     is_step = change.path.startswith("steps[") and change.path.endswith("]")
     if change.now is None:

@@ -1,4 +1,7 @@
-"""The images, packages and binaries that the nodes download for a plan, which an air-gapped mirror must have."""
+"""The images, packages and binaries that the nodes download for a plan, which an air-gapped mirror must have.
+
+A *hop* is the part of a plan that goes from one version to the next.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -60,7 +63,7 @@ class Downloads:
         self.notes.update(_notes(plan))
 
     def add_rollback(self, plan: Plan) -> None:
-        """What a rollback of any hop needs. That includes the current CoreDNS, which drains move to other nodes."""
+        """Add what a rollback of any hop needs. That includes the current CoreDNS, which drains move to other nodes."""
         if plan.is_rollback:
             return
         config = plan.cluster_configuration

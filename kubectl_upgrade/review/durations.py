@@ -1,4 +1,8 @@
-"""Adds up the expected durations of steps to those of targets and stages."""
+"""Estimates the durations of a plan's steps, and adds them up for targets and stages.
+
+A stage runs its steps on each of its *targets*, which are usually nodes. The *gate* is the safety check before a target
+is changed, and a *soak* is a wait after a stage. Control planes and other targets have separate figures.
+"""
 
 from collections.abc import Mapping, Sequence
 from math import ceil
@@ -24,6 +28,7 @@ class DurationEstimate:
     def __init__(self, plan: Plan) -> None:
         self._control_planes = frozenset(node.name for node in plan.control_planes)
         self._pools = {pool.name: len(pool.nodes) for pool in plan.pools}
+        # (step, on a control plane) → the total seconds, the number of measurements, and the longest one
         self._measured: dict[tuple[str, bool], tuple[float, int, float]] = {}
         self._expected: dict[tuple[str, bool], float] = {(GATE, True): 3.0}
         stages = [stage for hop in plan.hops for stage in hop.stages]
@@ -40,7 +45,7 @@ class DurationEstimate:
         self._measured[key] = total + seconds, count + 1, max(longest, seconds)
 
     def measured(self, step: str, *, control_plane: bool) -> float | None:
-        """The average of what `learn` has recorded, if anything."""
+        """Return the average of what `learn` has recorded, without a stuck drain or gate. None if there is nothing."""
         total, count, longest = self._measured.get((step, control_plane), (0.0, 0, 0.0))
         others = (total - longest) / max(count - 1, 1)
         if step in {DrainNode.NAME, GATE} and longest > others + _STUCK_SECONDS:
@@ -82,7 +87,10 @@ class DurationEstimate:
         return first + others * each + soak
 
     def _final_wait(self, stage: Stage, *, control_plane: bool) -> float:
-        """What is left of the time to observe the run's last disruptive step, after the steps that follow it."""
+        """Return how long the run still watches the workloads after this stage, which is its last disruptive one.
+
+        Each disruptive step must be observed for some time, and the steps that follow it use up a part of that.
+        """
         left = 0.0
         for planned in stage.steps:
             left -= self._step(planned.step.NAME, control_plane=control_plane)

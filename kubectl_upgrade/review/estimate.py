@@ -1,4 +1,8 @@
-"""Estimates how long a plan takes, from what is known about its cluster and about earlier runs on it."""
+"""Estimates how long a plan takes, from what is known about its cluster and about earlier runs on it.
+
+A plan has stages, which run steps on *targets*, usually nodes. `Pace` has the measurements of a cluster that affect
+durations: the size of etcd, the pods' grace periods, and how fast the nodes respond.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -41,9 +45,9 @@ _FAST_ANSWER_SECONDS = 5
 _MOST_SLOWNESS = 10
 # kubeadm has nothing to restart if the static pods have already been replaced
 _KUBEADM_AFTER_RESTART_SECONDS = 6
-# the line does not mention what adds less to a step
+# a factor that changes a step by less than this is not named as a basis of the estimate
 _NOTICEABLE_SECONDS = 2
-# what `prepare` leaves nothing to do for, in the first hop
+# the steps that `prepare` does in advance, for the first of the plan's version upgrades (hops)
 _PREPARED_STEPS = FetchPackages, PullImages, PullEtcd, UploadFiles, TryControlPlane
 # what a fast CPU shortens, besides kubeadm's work. It does not help with downloads, reboots or waiting for pods
 _LOCAL_STEPS = InstallKubeadm, InstallKubelet, BackupEtcd, TryControlPlane, ForecastDrains
@@ -52,7 +56,7 @@ _ESTIMATED, _BASIS = "estimated ", ", from "
 
 
 def estimate_beside_review(plan: Plan, pace: Pace, earlier: Iterable[Json]) -> Estimate:
-    """The estimate for a new plan. If its review will have another one, the line says which, and why."""
+    """Estimate a new plan. If `show`, which knows only the file, will print other figures, the line adds those."""
     informed, from_file = estimate(plan, pace, earlier), _figures(estimate(plan))
     if _figures(informed) == from_file:
         return informed
@@ -60,6 +64,7 @@ def estimate_beside_review(plan: Plan, pace: Pace, earlier: Iterable[Json]) -> E
 
 
 def _figures(expected: Estimate) -> str:
+    """The durations in an estimate's line, without the words `estimated` and `from ...` around them."""
     return expected.line.removeprefix(_ESTIMATED).partition(_BASIS)[0]
 
 
@@ -76,6 +81,7 @@ def estimate(
         if (left := [target for target in targets if not done or str(StageTarget(hop, stage, target)) not in done])
     ]
     timed, durations, basis = _timed(plan, earlier), DurationEstimate(plan), dict[str, None]()
+    # on control planes (True) and on other targets (False): step → expected seconds
     steps: dict[bool, dict[str, float]] = {True: {}, False: {}}
     is_prepared = bool(pace and plan.hops and str(plan.hops[0].to) in pace.prepared)
     for control_plane, expected in steps.items():
@@ -100,7 +106,7 @@ def estimate(
 
 
 def _timed(plan: Plan, entries: Iterable[Json]) -> DurationEstimate:
-    """Learn from the steps that had something to do, and from the gates."""
+    """Return the durations that a journal has recorded: of steps that had work to do, and of the health gates."""
     timed = DurationEstimate(plan)
     for _, event in decode_entries(entries):
         if isinstance(event, journal_event.StepDone) and not event.already:
@@ -127,7 +133,7 @@ def _steps(
 def _parts(
     stage: Stage, step: Step, targets: Sequence[str], pace: Pace, *, control_plane: bool
 ) -> Iterator[tuple[str, float]]:
-    """What the duration of a step consists of, if no run has measured it."""
+    """Yield the terms whose sum is the expected duration of a step that no run has measured: (reason, seconds)."""
     if control_plane and isinstance(step, TakePodBaseline) and not step.control_planes:
         return
     restarted = control_plane and isinstance(step, KubeadmUpgrade) and bool(stage.steps_of(OneRestart))

@@ -30,6 +30,7 @@ class NodeChanges(NamedTuple):
     steps: tuple[StepChanges, ...]
     """in order, without those that change nothing"""
     engine: tuple[Effect, ...]
+    """what every run changes on a node, whatever its steps; empty for the cluster as a whole"""
 
     @property
     def title(self) -> str:
@@ -62,6 +63,7 @@ def change_lines(changes: NodeChanges, columns: int = 0) -> Iterator[str]:
     parts = [
         (f"{change.step} ({change.hop})" if several_hops else change.step, change.effects) for change in changes.steps
     ]
+    # condition → the names of the steps, and the effects that they have only under it (both are ordered sets)
     cases: dict[str, tuple[dict[str, None], dict[Effect, None]]] = {}
     for name, effects in [*parts, (_ENGINE, changes.engine)]:
         if usual := [effect for effect in effects if not effect.when]:

@@ -1,4 +1,8 @@
-"""Lists the differences between two plans. It compares their data, so it needs no knowledge of any step or field."""
+"""Lists the differences between two plans. It compares their data, so it needs no knowledge of any step or field.
+
+A plan has one *hop* for each version that it upgrades to. A hop has stages, and a stage runs steps on its *targets*,
+which are usually nodes. As data, a step is `{do: KIND, as: NAME, with: ARGUMENTS}`.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -29,7 +33,7 @@ class Change(NamedTuple):
 
     @property
     def values(self) -> str:
-        """`900 -> 5`."""
+        """The old and the new value as text, such as `900 -> 5`."""
         if self.was is None or self.now is None:
             return f"added: {in_words(self.now)}" if self.was is None else f"removed: {in_words(self.was)}"
         if isinstance(self.was, list) and isinstance(self.now, list) and len(self.was + self.now) > 2 * _SHORT_LIST:
@@ -131,6 +135,10 @@ def _stages(plan: Plan) -> dict[str, _StageData]:
 
 
 def _complete(stage: Stage, version: str) -> Json:
+    """Return a stage as data, with all defaults, and with a placeholder for the hop's version in its steps.
+
+    Another patch version is thus reported once for the hop, and not for each step.
+    """
     steps = []
     for planned in stage.steps:
         arguments = _all_fields(planned.step).items()
@@ -169,6 +177,7 @@ def _moved(before: Mapping[str, list[str]], after: Mapping[str, list[str]]) -> I
 
 
 def _between(was: Any, now: Any, path: str) -> Iterator[Change]:
+    """Compare two values recursively. Lists are compared by the names of their entries, if these have any."""
     if was == now:
         return
     if isinstance(was, dict) and isinstance(now, dict):

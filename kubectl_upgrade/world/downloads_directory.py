@@ -66,7 +66,7 @@ class DownloadsDirectory(Downloads):
 
 
 def index_digest(index: DownloadIndex) -> str:
-    """It covers the content of the index, so line endings and a byte order mark do not change it."""
+    """Hash the parsed index, so that line endings and a byte order mark in its file do not change the digest."""
     return f"sha256:{hashlib.sha256(msgspec.json.encode(index, order='sorted')).hexdigest()}"
 
 
@@ -108,6 +108,6 @@ def damage_of(directory: Path, file: DownloadedFile) -> str:
 
 
 def checksum_of(path: Path, algorithm: str = "sha256") -> str:
-    """In hexadecimal digits."""
+    """Return the hash of a file in hexadecimal digits."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, algorithm).hexdigest()

@@ -8,6 +8,7 @@ from kubectl_upgrade.model.errors import UsageError
 from kubectl_upgrade.model.versions import Version
 from kubectl_upgrade.text.parse_errors import ParseError, parse_failure
 
+# a line of `kubeadm config images list`, such as `registry.k8s.io/coredns/coredns:v1.12.1`: the name and the tag
 _IMAGE = re.compile(r"^[a-z0-9./-]+/([a-z-]+):([A-Za-z0-9._-]+)$", re.MULTILINE)
 _TIMEOUT_SECONDS = 60
 

@@ -15,14 +15,16 @@ class Wait:
     """what is missing, or why the last attempt failed; empty if there is nothing to report yet"""
     began: float
     late: float
-    """when the response was due"""
+    """the time from which the response is overdue"""
     ends: float | None
     """when we give up; None: never"""
     routine: bool = False
     """the work often takes a few seconds on a healthy cluster, so `what` is progress, not a problem"""
 
 
+# the open waits of this process, as an ordered set
 _waits: dict[Wait, None] = {}
+# the series of retries that the current task is in, if any
 _tries: ContextVar[Wait | None] = ContextVar("tries", default=None)
 
 

@@ -153,4 +153,5 @@ def _variables(file: Path, connection: Connection, outcome: Outcome) -> dict[str
 
 
 def _is_noteworthy(health: str) -> bool:
+    """Whether a finished run's sentence about its workloads reports anything other than that all are healthy."""
     return DOWN in health or DISK_PRESSURE in health or bool(health and not health.startswith(ALL_HEALTHY))

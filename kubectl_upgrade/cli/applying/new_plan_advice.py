@@ -13,6 +13,7 @@ from kubectl_upgrade.model.errors import UpgradeError
 if TYPE_CHECKING:
     from kubectl_upgrade.planfile.plan import Plan
 
+# `a new plan`, `plan again` or `plan without ...`, but not `apply its plan again`
 _ADVICE = re.compile(r"\bnew plan\b|(?<!its )\bplan`? (again|without)\b")
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from kubectl_upgrade.operations.stored_backups import FoundBackups, StoredBackup
     from kubectl_upgrade.world import Json, World
 
-# The fact `backups` opens the newest 100 on-demand backups, which include those that are never rotated.
+# A node reports the details of only its newest 100 on-demand backups, and those include ones that are never rotated.
 _MAX_KEEP = 50
 _COLUMNS = ("BACKUP", "ROLLBACK", "NEEDED", "NODES", "AGE", "SIZE")
 _COPY_COLUMNS = ("KEPT BY A REPAIR", "NODE", "AGE", "SIZE", "PATH")

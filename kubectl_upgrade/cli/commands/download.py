@@ -95,7 +95,7 @@ def _require_usable(plan: Plan) -> None:
 
 @contextmanager
 def _progress() -> Iterator[Callable[[str], None]]:
-    """Prints each line, and how long its work has been running."""
+    """Yield a function that prints a line of progress. A thread prints `still working` whenever none comes."""
     began = last_output = time.monotonic()
     finished = threading.Event()
 

@@ -141,7 +141,7 @@ def rehearse(
 
 
 def _applicable_plan(file: Path) -> Plan:
-    """The engine only gets a copy of the plan, so refuse here what `apply` would refuse in the file."""
+    """Load the plan, and refuse retired steps as `apply` would. The engine only gets an adapted copy of it."""
     from kubectl_upgrade.planfile.retired import require_no_retired_steps
 
     plan = load_plan(file)

@@ -90,7 +90,7 @@ def _show(run: StoredRun, output: Output) -> None:
 
 
 def _print_plan(run: StoredRun, form: Output) -> None:
-    """A file or a pipe gets exactly the recorded text."""
+    """Print the plan that the run started with. A file or a pipe gets exactly the recorded text."""
     from kubectl_upgrade.text.formatting import escape_for_terminal
 
     if form == "json":
@@ -109,7 +109,7 @@ def _print_plan(run: StoredRun, form: Output) -> None:
 
 
 def _print_output(run: StoredRun, form: Output) -> None:
-    """Only the steps' output goes to stdout, so that it can be searched or saved."""
+    """Print the output of the failed steps. Only that goes to stdout, so that it can be searched or saved."""
     from kubectl_upgrade.report.failed_steps import failed_steps, last_error
     from kubectl_upgrade.text.formatting import escape_for_terminal
 

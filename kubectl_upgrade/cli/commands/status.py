@@ -145,6 +145,7 @@ def _lines(report: Status) -> Iterator[str]:
 
 
 def _first_step(step: FirstStep) -> str:
+    """Describe a two-step upgrade (`plan --two-step`) whose control planes still emulate the previous version."""
     told = f"first of two: control planes run {step.runs} and emulate {step.behaves_as}"
     if not step.since:
         return f"{told}; to make that final: {plan_command(step.runs)}"

@@ -50,7 +50,7 @@ def _read(file: Path) -> bytes:
 
 
 def _only_line(data: bytes, source: str) -> bytes:
-    """Without this check, sudo would take each further line for another attempt."""
+    """Return the only line of the data, or raise UsageError: sudo would count each further line as another attempt."""
     lines = data.strip(b"\r\n").splitlines()
     if len(lines) != 1:
         problem = f"has {len(lines)} lines" if lines else "is empty"

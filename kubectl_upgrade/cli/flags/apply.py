@@ -23,11 +23,13 @@ class ApplyFlags:
 
     confirm: bool
     pinned: str
+    """the value of --digest; empty without it"""
     take_over: str
     campaign: Campaign | None
     pause_after: str
     only: frozenset[str]
     ignored: frozenset[str]
+    """the values of --ignore-workload"""
     backup_to: Path | None
     progress: ProgressForm
     verbose: bool

@@ -137,7 +137,10 @@ class PlanFlags(WorkerFlags):
         return requested_version(self.to, self.version)
 
     def options(self, pools: tuple[LabelPool, ...] = ()) -> Options:
-        """Raise UsageError for values that a plan cannot contain, and for choices that contradict each other."""
+        """Convert the flags, and the pools of a policy, to the planner's options.
+
+        Raises UsageError for values that a plan cannot contain, and for choices that contradict each other.
+        """
         target, os_updates, reboot = self.to or self.version, self.os_updates, self.reboot
         renews = self.reconfigure or self.renew_certificates
         if renews and target:
@@ -145,7 +148,8 @@ class PlanFlags(WorkerFlags):
                 f"an upgrade to {target} already rolls out the configuration and renews the certificates",
                 fix="remove --reconfigure and --renew-certificates, or remove the version to stay at the current one",
             )
-        # a setting that asks for updates does not count here: they would drain every node
+        # a plan that only renews or reconfigures ignores the setting `osUpdates`, because updates would drain every
+        # node
         only_renews = renews and os_updates is None and reboot is None
         no_drain = self.no_drain or not all(pool.limits.drain for pool in pools)
         options = Options(

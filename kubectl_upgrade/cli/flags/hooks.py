@@ -30,7 +30,10 @@ def warn_about_misnamed_hooks(flag: Path | None) -> None:
 
 
 def print_hooks(plan: Plan, hooks: Mapping[str, str] | None) -> None:
-    """Print which hooks a new plan runs, or that it runs none of the existing ones."""
+    """Print which hooks a new plan runs, or that it runs none of the existing ones.
+
+    `hooks`: the hooks that were found on this machine; empty or None if there are none to mention.
+    """
     if plan.hooks:
         where = "; those around a drain do not run on nodes that are not drained" if plan.undrained else ""
         notify(f"this plan runs your hooks: {', '.join(plan.hooks)}{where}")

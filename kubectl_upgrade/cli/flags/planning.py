@@ -91,9 +91,10 @@ _FORCED = "no-upgrade-in-process"
 
 
 def waivers_of(words: list[str] | None, until: str, *, force: bool, only: str = "") -> tuple[Waiver, ...]:
-    """One waiver for each check. Raises UsageError for waivers that a plan cannot contain.
+    """Parse the values of --waive, each `CHECK=REASON[@until=DATE]`, into one waiver for each check.
 
-    `only`: the one check that this kind of plan can waive.
+    `until` is the date for those without their own, and `force` adds the waiver of --force. If `only` is set, no other
+    check can be waived. Raises UsageError for waivers that a plan cannot contain.
     """
     default = _day("--waive-until", until) if until else ""
     reasons = {_FORCED: "planned with --force"} if force else {}
@@ -127,7 +128,10 @@ def may_lose_names(typed: list[str] | None) -> tuple[str, ...]:
 
 
 def with_drain_waiver(words: list[str] | None, *, no_drain: bool) -> list[str]:
-    """The values of --waive, after the one that --no-drain implies. Raises UsageError for that waiver alone."""
+    """Return the values of --waive, preceded by the waiver `drain` if drains are off.
+
+    Raises UsageError if that waiver is given although drains are on.
+    """
     words = words or []
     if no_drain:
         return [f"{DRAIN}=planned with --no-drain", *words]

@@ -117,7 +117,7 @@ class WorkerFlags:
     ] = ""
 
     def pool_options(self) -> PoolOptions:
-        """Raise UsageError for values that a plan cannot contain."""
+        """Convert the flags to the options of a pool. Raises UsageError for values that a plan cannot contain."""
         if not self.canary and (self.soak or self.pause_after_canary):
             raise UsageError("--soak and --pause-after-canary need a canary", fix="add --canary 2")
         return PoolOptions(

@@ -50,7 +50,10 @@ def _short_flag(word: str, flags: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _check_single_dash(word: str, short: str, value: str, context: Any) -> None:
-    """The parser would read `word` as the flag `short` with this value."""
+    """Reject a word that is probably a long flag with one dash, and warn about one that may be.
+
+    The parser would read `word` as the flag `short` with this `value`.
+    """
     name, has_value, _ = word.partition("=")
     if word in _USUAL or not _LIKE_A_LONG_FLAG.fullmatch(name):
         return

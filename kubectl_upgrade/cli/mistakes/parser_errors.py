@@ -57,6 +57,7 @@ def help_for(name: str, context: Any) -> str:
 
 
 def _fix(error: parser.UsageError, context: Any) -> str:
+    """Return advice for a parser error: about the flag that it names, about a stray node name, or else the usage."""
     spellings = getattr(getattr(error, "param", None), "opts", None) or [getattr(error, "option_name", "")]
     if spellings[0] in flags_of(context):
         return _instead_of_v(spellings[0], context) or help_for(spellings[0], context)

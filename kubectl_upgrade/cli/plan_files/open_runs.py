@@ -1,4 +1,8 @@
-"""Protects the plan file of an unfinished run from being overwritten, and tells the user how to get that plan back."""
+"""Protects the plan file of an unfinished run from being overwritten, and tells the user how to get that plan back.
+
+A run can only be continued with its own plan. It is known from the cluster's lock (`held`), from this machine's state
+directory (`known`), or from its *fences*, the files with which it reserves nodes.
+"""
 
 import asyncio
 from collections.abc import Collection, Iterator, Sequence
@@ -101,6 +105,7 @@ async def _unfinished(state: State) -> Sequence[KnownRun]:
 
 
 def _begins(run: KnownRun) -> journal_event.RunBegins | None:
+    """The journal entry with the run's plan, whose `subject` is the plan's digest. None if it was never written."""
     return last_event(run.entries, journal_event.RunBegins)
 
 
@@ -124,6 +129,7 @@ def _digest(plan: Plan | RepairPlan) -> str:
 
 
 def _refuse_local_plan(output: Path | None, plan: Plan | RepairPlan | None, known: Sequence[KnownRun]) -> None:
+    """Raise UsageError if `plan`, the current content of `output`, belongs to an unfinished run of this machine."""
     if output is None or plan is None:
         return
     for run in known:
@@ -148,6 +154,7 @@ def _another_file(output: Path) -> str:
 
 
 def _own_run(held: Holder, known: Sequence[KnownRun]) -> KnownRun | None:
+    """The local record of the run that holds the lock, if this machine has the secret to resume it; else None."""
     from kubectl_upgrade.engine.run_state.lock import hash_nonce
 
     return next((run for run in known if run.run == held.run and hash_nonce(run.nonce) == held.nonce_hash), None)

@@ -20,7 +20,11 @@ if TYPE_CHECKING:
 def origin_of(
     invocation: typer.Context, flags: Any, others: Collection[str] = (), *, policy: Path | None = None
 ) -> str:
-    """Shows the fields of the dataclass `flags` and the parameters `others`, in the order of their declaration."""
+    """Return the header's text, such as `with: kubectl upgrade-cp plan --to v1.35`.
+
+    It has only those flags on the command line that are fields of the dataclass `flags` or are named in `others`, in
+    the order of their declaration.
+    """
     choices = {*(field.name for field in fields(flags)), *others}
     typed = invocation.meta[TYPED_VALUES]
     shown = (

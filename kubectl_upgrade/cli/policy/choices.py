@@ -1,6 +1,6 @@
 """Collects the choices of one call of `plan` or `check` from its flags and its policy file.
 
-The modules that read a policy are loaded only if there is one.
+The modules that read a policy are imported only if there is one.
 """
 
 import re
@@ -44,7 +44,7 @@ class Choices:
     """flag → where the policy sets it; None without a policy"""
 
     def origins_for(self, checks: Collection[str]) -> list[str]:
-        """Where the policy sets what these checks judge."""
+        """Return the places in the policy file that set a value which one of these checks examines."""
         flags = {flag for check in checks for flag in _JUDGED_FLAGS.get(check, ())}
         return [origin for flag, origin in (self.origins or {}).items() if flag in flags]
 

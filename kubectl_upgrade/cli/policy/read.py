@@ -52,7 +52,7 @@ class PolicySource:
     name: str
 
     def at(self, *where: str | int) -> str:
-        """`upgrade.yaml:12:3`."""
+        """Return the position of the value with this path of keys and indexes, such as `upgrade.yaml:12:3`."""
         line, column = self.document.position(where)
         return f"{self.name}:{line}:{column}"
 
@@ -102,7 +102,10 @@ def _document(data: bytes, name: str) -> Document:
 
 
 def _policy_data(document: Document, name: str) -> dict[str, Any]:
-    """Refuse a file of another kind with one message, instead of listing all of its unknown fields."""
+    """Return the document's top-level mapping. Raises UsageError if its `kind` is not that of a policy.
+
+    A file of another kind thus gets one message, instead of one for each of its unknown fields.
+    """
     data = document.data if isinstance(document.data, dict) else {}
     kind = data.get("kind")
     if kind in (KIND, REPAIR_KIND):
@@ -137,6 +140,7 @@ def _tidied(data: dict[str, Any]) -> dict[str, Any]:
 
 
 def _with_hints(problems: Sequence[Problem], document: Document) -> Iterator[Problem]:
+    """Yield the problems, with better advice for an empty `select` and for the fields in _INSTEAD."""
     selects_nothing = isinstance(document.data, dict) and document.data.get("select") in (None, [])
     for problem in problems:
         instead = problem.in_key and len(problem.where) == 1 and _INSTEAD.get(str(problem.where[0]))

@@ -14,7 +14,8 @@ from kubectl_upgrade.planner.pools.selectors import SELECTOR_FIX, selector_test
 from kubectl_upgrade.steps import STEPS
 
 DURATIONS = ("soak", "drain_timeout", "drain_limit")
-# a pool's stage has the pool's name, and some stages have that of their only step
+# Names that a pool cannot have. Its stage is named after it, so it must differ from the built-in stages, some of which
+# are named after their only step.
 _RESERVED = frozenset({*STAGES, *STEPS, OTHER_WORKERS}) - {WORKERS}
 # what the planner appends for the parts of a pool, and for its canary stage
 _SUFFIXES = re.compile(r"(?:-[0-9]+)?(?:-canary)?$")
@@ -61,12 +62,14 @@ def _selector(text: str, where: Where) -> Iterator[Problem]:
 
 
 def _pool(policy: Policy, pool: PolicyPool, index: int) -> Iterator[Problem]:
+    """Yield the problems of one pool: in its durations, its selector and its name."""
     where, earlier = ("pools", index), policy.pools[:index]
     yield from _durations(pool, where)
     if pool.selector is not None:
         yield from _selector(pool.selector, (*where, "selector"))
     elif any(other.selector is None for other in earlier):
         yield Problem(where, "a second pool has no selector", "only one pool can take the workers that match no other")
+    # `web-2` and `web-canary` could collide with the stages that the planner generates for a pool `web`
     bases = {_SUFFIXES.sub("", pool.name, count=1), pool.name.removesuffix("-canary")} - {pool.name}
     if pool.name in {other.name for other in earlier}:
         yield Problem((*where, "name"), f"two pools have the name {pool.name}")

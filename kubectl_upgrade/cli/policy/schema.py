@@ -8,7 +8,7 @@ from kubectl_upgrade.planfile import schema as plan_schema
 
 
 class _PolicyDefinitions(Definitions):
-    """To other tools, a minor version without quotes is a number."""
+    """Also accepts a number for a version, because other YAML parsers read `to: 1.35` as one."""
 
     def of(self, hint: Any) -> Schema:
         made = super().of(hint)
@@ -16,5 +16,8 @@ class _PolicyDefinitions(Definitions):
 
 
 def schema() -> Schema:
-    """It cannot express the rules between fields, or the syntax of selectors and windows: `validate` checks those."""
+    """Return the JSON Schema of a policy.
+
+    It cannot express the rules between fields, or the syntax of selectors and windows: `validate` checks those.
+    """
     return plan_schema.document_schema(_PolicyDefinitions(), Policy, "Upgrade policy of kubectl upgrade-cp")

@@ -1,4 +1,7 @@
-"""The `--fault` flag of `rehearse`: which failure to inject, and when."""
+"""The `--fault` flag of `rehearse`: which failure to inject, and when.
+
+A fault looks like `client-kill,node=cp1,action=kubeadm-apply`. An *action* is a script that a step runs on a node.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -35,6 +38,7 @@ def parse_faults(faults: Sequence[str]) -> list[Fault]:
 
 
 def _actions(fault: Fault) -> tuple[str, ...]:
+    """Return the actions at which a fault fires: those of the step that it names, or the defaults of its kind."""
     if fault.action in STEPS:
         return actions_run(STEPS[fault.action]) or (fault.action,)
     if fault.kind == "node-stays-away":

@@ -1,4 +1,7 @@
-"""`apply` and `abort` of a repair plan."""
+"""Applies or aborts a repair plan, which restores a broken control plane over ssh.
+
+The API server may be down, so nodes are found from `Leads`: the cluster's CA and the addresses that this machine knows.
+"""
 
 from contextlib import nullcontext
 

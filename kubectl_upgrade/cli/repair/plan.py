@@ -1,4 +1,8 @@
-"""`plan --repair`."""
+"""`plan --repair`: inspects a broken control plane over ssh, and writes a plan that repairs it.
+
+The API server may be down, so the search for nodes starts from `Leads`: the kubeconfig's server and CA, the nodes that
+earlier commands have seen, and --host.
+"""
 
 import re
 import sys
@@ -29,7 +33,7 @@ from kubectl_upgrade.world import World
 
 
 def choices_of(flags: RepairFlags, exclude: Sequence[str], waive: list[str], until: str, *, trial: bool) -> Choices:
-    """Raises UsageError for a value that a repair plan cannot contain."""
+    """Convert the flags to the choices of a repair. Raises UsageError for a value that its plan cannot contain."""
     if flags.restore is not None and not re.fullmatch(SNAPSHOT, flags.restore):
         raise UsageError(
             f"--restore {flags.restore!r} is neither the name of a backup nor a plain absolute path",
@@ -81,6 +85,7 @@ def plan_repair(connection: Connection, flags: RepairFlags, choices: Choices, fi
 
 
 async def _diagnosed(world: World, leads: Leads, choices: Choices, file: Path | None) -> tuple[Survey, RepairPlan]:
+    """Inspect the nodes, and return the survey and the plan. Raises UsageError if an unfinished run needs `file`."""
     survey = await discover(world, leads, choices.restore)
     await remember(world, survey, leads)
     plan = diagnose(survey, leads, choices)

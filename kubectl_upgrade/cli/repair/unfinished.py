@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan | None, RepairPlan | None]:
-    """The plan in the file. Without a file, this machine's unfinished repair, which has suspended any other run."""
+    """Return the plan in the file as `(upgrade, None)` or `(None, repair)`.
+
+    Without a file, return this machine's unfinished repair, which has suspended any other run, or else `(None, None)`.
+    """
     from kubectl_upgrade.world.state.directory import DirectoryState, default_root
 
     if file is not None:
@@ -34,7 +37,7 @@ def upgrade_or_repair(file: Path | None, connection: Connection) -> tuple[Plan |
 
 
 def close_if_ended(repair: RepairPlan, connection: Connection) -> bool:
-    """Close this machine's record of the repair if another client has ended it."""
+    """Close this machine's record of the repair if another client has ended it, and return whether it did."""
     from kubectl_upgrade.engine.remote.ended_elsewhere import close_ended_repair
 
     world, machines = connection.world(), [node.machine for node in repair.nodes.values()]

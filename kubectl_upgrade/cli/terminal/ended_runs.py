@@ -16,7 +16,10 @@ _API_SECONDS = 3
 
 
 async def close_ended_run(world: World, cluster_uid: str = "") -> None:
-    """Without an unfinished run, this sends no request. It never fails a command."""
+    """Close the local record of an unfinished run if the cluster shows that it has ended.
+
+    Without such a record, this sends no request. It ignores errors, so that it never fails a command.
+    """
     with suppress(TimeoutError, UpgradeError):
         if await world.state.unfinished(cluster_uid):
             await asyncio.wait_for(world.cluster.get(NAMESPACE), _API_SECONDS)

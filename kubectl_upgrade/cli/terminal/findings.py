@@ -1,4 +1,4 @@
-"""Prints findings: the cause, and below it the fix. Equal ones are merged, and the worst go where they are seen."""
+"""Prints the findings of checks, each with its fix below it. Equal findings of several nodes are merged."""
 
 import os
 import sys
@@ -39,7 +39,7 @@ def print_check_results(check_results: Sequence[CheckResult], stream: TextIO | N
 
 
 def count_blockers(check_results: Sequence[CheckResult]) -> int:
-    """As many as are printed: a finding that several nodes share counts once."""
+    """Count the blockers as they are printed: a finding that several nodes share counts once."""
     from kubectl_upgrade.checks.grouping import grouped_results
 
     return sum(finding.result == "blocker" for finding, _ in grouped_results(check_results))
@@ -73,8 +73,10 @@ def finding_lines(
 
 
 def _joined(findings: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple[FindingText, list[str]]]:
-    """Print each cause once. An unreachable node affects most checks: they share a line, which refers to the finding
-    that names the cause.
+    """Yield the findings with their nodes, and merge the `unknown` results that have the same cause.
+
+    An unreachable node makes most checks `unknown`. They share one line, which lists their names. If a finding of
+    another check already states the cause, that line only says `not checked, see CHECK`.
     """
     unknown: dict[tuple[str, ...], list[FindingText]] = {}
     known: list[tuple[FindingText, list[str]]] = []
@@ -86,6 +88,7 @@ def _joined(findings: Iterable[tuple[FindingText, list[str]]]) -> Iterator[tuple
     yield from known
     lines: dict[FindingText, list[str]] = {}
     for (message, *nodes), same in unknown.items():
+        # the message is like `could not read the node's facts: CAUSE`
         cause = message.partition(": ")[2]
         causes = (
             finding.check for finding, on in known if cause and cause in finding.message and set(nodes) <= set(on)

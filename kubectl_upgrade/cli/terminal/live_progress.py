@@ -1,4 +1,7 @@
-"""Live progress on a terminal: finished steps scroll up, and running ones stay below them."""
+"""Live progress on a terminal: finished steps scroll up, and running ones stay below them.
+
+A *target* is what a stage of the plan works on: usually a node, sometimes the cluster as a whole.
+"""
 
 import asyncio
 import time
@@ -50,10 +53,10 @@ class LiveProgress:
         brief: bool = False,
         console: Console | None = None,
     ) -> None:
-        """`plain` gets the events after an error in drawing.
+        """`plain` prints events as plain lines, and takes over if drawing fails.
 
-        `ticks`: redraw by a timer, too. Rehearsals need none: a timer would change the order of simulated events.
-        `brief`: a node that has finished a stage leaves no line.
+        With `ticks`, a timer redraws too. Rehearsals have none, as it would change the order of simulated events.
+        With `brief`, no line is printed for a node that has finished a stage.
         """
         self._clock, self._verbose, self._ticks, self._brief = clock, verbose, ticks, brief
         self._tracker = ProgressTracker(plan, clock.monotonic())
@@ -136,6 +139,7 @@ class LiveProgress:
         return wrap_message(_clean(text), self._console.width - _TIME_WIDTH).replace("\n", "\n" + " " * _TIME_WIDTH)
 
     def _live_part(self) -> Iterator[RenderableType]:
+        """Yield the lines that are redrawn: stage and time, the bar, running targets, the API, and the next stage."""
         tracker, now = self._tracker, self._clock.monotonic()
         passed, left = now - tracker.began, tracker.left(now)
         is_late = any(tracker.is_late(target, now) for target in tracker.at_work.values())
@@ -161,6 +165,7 @@ class LiveProgress:
             yield _cut(f"next  {stage}: {some_of(targets)}", "dim")
 
     def _at_work(self, target: TargetInProgress, now: float) -> Iterator[RenderableType]:
+        """Yield the line of a running target, with its step and its time, and below it the step's last message."""
         passed, usual = now - target.since, self._tracker.expected(target)
         late = self._tracker.is_late(target, now)
         elapsed = duration(passed) + (f" of about {_rough(usual)}" if usual > 1 else "")
@@ -208,6 +213,7 @@ def _clean(text: str) -> str:
 
 
 def _cut(text: str, style: str = "") -> Text:
+    """One line of cleaned text, which ends in an ellipsis if it is too wide for the terminal."""
     return Text(_clean(text).replace("\n", " "), style=style, no_wrap=True, overflow="ellipsis")
 
 

@@ -56,9 +56,10 @@ def show_progress(
     brief: bool = False,
     context: str = "",
 ) -> Iterator[Watch]:
-    """The receiver of a run's events. `ticks`: the run is real, not a rehearsal.
+    """Yield the function that prints a run's events in the chosen form.
 
-    `brief`: on a terminal, a node that has finished a stage leaves no line.
+    `ticks` enables timers. It is False for a rehearsal, whose time is simulated.
+    With `brief`, a terminal gets no line for a node that has finished a stage.
     """
     minor = {str(hop.id_of(stage)) for hop in plan.hops for stage in hop.stages if not stage.changes_targets}
     plain = PlainProgress(clock, verbose=verbose, ticks=ticks, minor_stages=minor)
@@ -79,7 +80,10 @@ def show_progress(
 
 @dataclass(slots=True)
 class Throttle:
-    """Selects the API requests that are worth a line, because they repeat every second."""
+    """Selects the results of the availability probe that are worth a line: the start and the end of an API outage.
+
+    The probe sends two kinds of requests, `reads` and `writes`, every second.
+    """
 
     unavailable: set[str] = field(default_factory=set)
     """the kinds of requests that keep failing"""
@@ -87,7 +91,7 @@ class Throttle:
     """the kind whose response ended the last outage, until the other kind has had a result too"""
 
     def api(self, event: ApiAsked) -> bool:
-        """Whether the API has just become unavailable, or available again."""
+        """Record one result, and return whether the API has just become unavailable, or available again."""
         was_unavailable = bool(self.unavailable)
         if self.recovered_by not in {"", event.kind}:
             self.recovered_by = ""  # this request may have been sent during the outage
@@ -106,13 +110,13 @@ class _RunningStep:
     name: str
     began: float
     due: float
-    """when it gets its next line, even if others are printed meanwhile"""
+    """when its next progress line is printed, even if other lines are printed meanwhile"""
     missing: str = ""
-    """the last failure of its wait"""
+    """what it last reported to be waiting for; empty if nothing"""
     missing_at: float = 0.0
 
     def report(self, now: float) -> str:
-        """Its line. The next one is due when it has run twice as long, so that many slow steps do not flood the log."""
+        """Return its progress line. The next is due when it has run twice as long, so as not to flood the log."""
         self.due = now + max(_SLOW_SECONDS, now - self.began)
         elapsed = duration(now - self.began)
         is_waiting = self.missing and now - self.missing_at <= _STALE_SECONDS
@@ -126,7 +130,7 @@ class PlainProgress:
     def __init__(self, clock: Clock, *, verbose: bool, ticks: bool = False, minor_stages: Collection[str] = ()) -> None:
         """`verbose`: also print every step, and the output of scripts on the nodes. A terminal always gets the steps.
 
-        `ticks`: end a silence by a timer, and not only when an event arrives. `close` stops the timer.
+        `ticks`: report slow steps by a timer, and not only when an event arrives. `close` stops the timer.
         `minor_stages`: those that change no node, as HOP/STAGE. A node that finishes one of them gets no line.
         """
         self._clock, self._verbose, self._ticks, self._minor_stages = clock, verbose, ticks, minor_stages
@@ -164,6 +168,7 @@ class PlainProgress:
         self._silence.seconds(self._clock.monotonic())
 
     def _line(self, event: Event, now: float) -> str:
+        """Return the line for an event, or an empty string if it gets none."""
         line = ""
         match event:
             case StageBegins(hop, stage, targets):
@@ -186,6 +191,7 @@ class PlainProgress:
         return line
 
     def _take(self, event: Event, now: float) -> None:
+        """Update the record of the targets and steps that are in progress."""
         match event:
             case StageBegins(_, _, targets):
                 self._stage_size, self._finished = len(targets), 0
@@ -214,7 +220,7 @@ class PlainProgress:
             self._print(self._oldest_work(now))
 
     def _oldest_work(self, now: float) -> str:
-        """The line that ends a silence."""
+        """Describe the step or target that has been running longest, for a log that has been silent for too long."""
         counts = f"; {self._finished} of {self._stage_size} nodes done" if self._stage_size > 1 else ""
         if self._steps:
             return next(iter(self._steps.values())).report(now) + counts

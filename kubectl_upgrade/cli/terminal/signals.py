@@ -26,27 +26,30 @@ if TYPE_CHECKING:
 _INTERRUPTED = 130  # the exit code of a shell after Ctrl-C
 # a wait is printed after this time, so that no terminal is silent for longer than three seconds
 _LATE_SECONDS = 2.0
-# the same for a command's first waits, if starting has already used up that time
+# the shorter delay for a command's first waits, if its start-up has already used up that time
 _SOONEST_SECONDS = 0.5
 _LOOK_SECONDS = 0.2
-# on a terminal, the seconds until a message about another wait
+# on a terminal, the least time between messages about different waits
 _NEWS_SECONDS = 10.0
 # the log of a run leaves out shorter waits, because each restart of an API server causes some
 _RUN_LATE_SECONDS = 10.0
 
 
 def wait_for[T](world: World, work: Coroutine[Any, Any, T], stop: Stop | None = None) -> T:
-    """Wait until a coroutine has ended.
+    """Run a coroutine, return its result, and close the World's connections.
 
     With `stop`, Ctrl-C stops after the running step, or after a node whose restart has begun. A second Ctrl-C, SIGTERM
-    or SIGHUP detaches at once, while scripts on nodes continue. All of them end a trial or a forecast. Without `stop`,
-    Ctrl-C exits at once with 130.
+    or SIGHUP *detaches*: the command exits at once, while scripts on nodes continue. Any of these signals ends a trial
+    or a drain forecast, which only test a copy of the cluster. Without `stop`, Ctrl-C exits at once with 130.
     """
     return asyncio.run(_wait_for(world, work, stop))
 
 
 async def _then_close_ended_run[T](world: World, work: Coroutine[Any, Any, T]) -> T:
-    """Every command that reaches the cluster does this. `apply`, which needs the record, does it itself."""
+    """Await the work, then close the local record of a run that has ended on another machine.
+
+    Every command that reaches the cluster does this, except `apply`, which needs the record and closes it itself.
+    """
     try:
         result = await work
     except AccessError, StoppedError:
@@ -105,7 +108,11 @@ async def _print_waits(*, is_run: bool) -> None:
 
 
 class WaitPrinter:
-    """Decides which waits get a line. A log has routine work only if it hangs, or if nothing else is printed."""
+    """Prints what the command is waiting for, when that takes long.
+
+    A `Wait` is a pending request or a series of retries. It is *routine* if it often takes a few seconds on a healthy
+    cluster. A log, unlike a terminal, gets a line for a routine wait only if it hangs, or if nothing else is printed.
+    """
 
     def __init__(self, now: float, *, on_terminal: bool, is_run: bool) -> None:
         self._on_terminal, self._is_run = on_terminal, is_run
@@ -125,6 +132,7 @@ class WaitPrinter:
             return
         late.sort(key=lambda wait: wait.routine)  # a failure says more than the work that it delays
         first = late[0]
+        # announce a new wait, or else remind the user of the one that was announced last
         if first.what != self._said and since >= (_NEWS_SECONDS if self._on_terminal else FAILURE_SECONDS):
             notify(_line(late, now))
         elif since >= FAILURE_SECONDS and (first.ends or is_silent):
@@ -135,6 +143,7 @@ class WaitPrinter:
         self._said, self._said_at = first.what, now
 
     def _patience(self, wait: Wait, now: float) -> float:
+        """Return how many seconds overdue this wait must be before it is printed."""
         if not self._on_terminal and wait.routine:
             return LONGEST_SECONDS
         if not self._on_terminal and self._is_run:
@@ -143,7 +152,11 @@ class WaitPrinter:
 
 
 def patience_seconds(startup: float, running: float) -> float:
-    """How late a response must be to be reported, after a command has taken `startup` seconds to start its work."""
+    """Return how many seconds overdue a response must be before it is reported.
+
+    `startup` is the time that the command took to start its work, and `running` the time since then. The result is
+    shorter just after a slow start, because the user has already waited without any output.
+    """
     is_first_silence = startup and running < 2 * _LATE_SECONDS and startup + running >= _LATE_SECONDS
     return _SOONEST_SECONDS if is_first_silence else _LATE_SECONDS
 

@@ -1,4 +1,9 @@
-"""Completes the commands that messages suggest: a pasted one goes to the same cluster, and overwrites no file."""
+"""Completes the commands that messages suggest, so that they can be pasted as they are.
+
+They get the connection flags of this call, and so go to the same cluster: after `--context prod`, the advice `kubectl
+get nodes` is printed as `kubectl --context prod get nodes`. A suggested `-o p.yaml` becomes `-o p-2.yaml` if p.yaml
+exists. `remember` stores the flags in this module, for all later messages of the process.
+"""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -12,9 +17,11 @@ from typing import Any
 from kubectl_upgrade.cli.terminal.wrapping import KUBECTL
 from kubectl_upgrade.text.redaction import MASK, redacted
 
+# the word `kubectl` at the start of one of kubectl's own commands, except an example with `--context NAME`
 _PLAIN_KUBECTL = rf"(?<![\w/-]){KUBECTL}(?= (?!upgrade-cp|--context N)[a-z-][\w-]* )"
+# the place after which flags are inserted; the group `name` is this plugin's subcommand, or None for plain kubectl
 _COMMAND = re.compile(rf"kubectl upgrade-cp (?P<name>[a-z]+(?:-[a-z]+)*)\b|{_PLAIN_KUBECTL}")
-# after `$ `, the demo shows what it types itself
+# a command that writes a plan to STEM.yaml, except after `$ `, where the demo shows what it runs itself
 _NEW_PLAN = re.compile(r"(?<!\$ )kubectl upgrade-cp (?:plan|rollback) (?:.* )?-o (?P<stem>\w+)\.yaml")
 # the keys in JSON and YAML that quote files and programs
 _VERBATIM = {"diff", "differences", "output"}
@@ -54,6 +61,7 @@ def complete_in_data(data: Any) -> Any:
 
 
 def _with_flags(match: re.Match[str]) -> str:
+    """Return a match of _COMMAND, followed by the stored flags that the command accepts and does not have yet."""
     name = match["name"]
     # the process for one cluster of a directory has added its flags already
     rest = match.string[match.end() :].partition("\n")[0] + " "
@@ -90,7 +98,10 @@ def _flags(connection: Any) -> Iterator[tuple[str, str]]:
 
 
 def _with_placeholders(name: str, value: str) -> str:
-    """A flag's value without its secrets. The command must work, so values that cannot hold one are not searched."""
+    """Return a flag's value with placeholders such as TOKEN instead of its secrets.
+
+    Only flags that may hold a secret are examined, because a false match would break the command.
+    """
     if name == "token":
         return "TOKEN"
     if name not in _MAY_HOLD_SECRETS or (name == "server" and not re.search("[@?]", value)):

@@ -23,7 +23,7 @@ _CELL = 7
 
 
 def left_behind_lines(plan: Plan, unplanned: Iterable[str] = ()) -> Iterator[str]:
-    """One line, or none if every kubelet was upgraded."""
+    """Yield a line with the nodes that keep their old kubelet, if any. `unplanned`: those that the plan lacks."""
     from kubectl_upgrade.planfile.stages.targets import awaiting_deletion, left_behind
 
     names = tuple(dict.fromkeys((*left_behind(plan), *awaiting_deletion(plan), *unplanned)))
@@ -98,7 +98,7 @@ def result_lines(plan: Plan, history: History, *, rehearsal: bool = False) -> It
 
 
 def _work_done(plan: Plan, history: History) -> str:
-    """The number of nodes, and the duration."""
+    """Return a sentence such as `Upgraded 5 of 6 nodes in ...`, with the duration and any kubelets left behind."""
     from kubectl_upgrade.planfile.stages.targets import last_changes, left_behind, node_targets
 
     verb = {"upgrade": "Upgraded", "rollback": "Rolled back", "maintenance": "Maintained"}[plan.purpose]
@@ -114,7 +114,10 @@ def _work_done(plan: Plan, history: History) -> str:
 
 
 def _finished_rollouts(plan: Plan, history: History) -> str:
-    """Count the MachineDeployments and topologies whose Machines were replaced, as in ` and 1 of 2 groups`."""
+    """Count the Cluster API groups (MachineDeployments and Cluster topologies) whose Machines were replaced.
+
+    Returns a part of a sentence, such as ` and 1 of 2 groups of Machines`, or "" if the plan has no such group.
+    """
     from kubectl_upgrade.planfile.stages.targets import awaiting_deletion, left_behind, rolled_out, stage_targets
     from kubectl_upgrade.steps.targets import Managed
 

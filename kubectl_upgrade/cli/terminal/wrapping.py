@@ -25,8 +25,9 @@ _PROGRAM = (
 )
 # a command ends with its clause; punctuation in quotes does not count
 _COMMAND = rf"""\(?{_PROGRAM}(?:'[^']{{0,500}}'|"[^"]{{0,500}}"|(?![,;.:] ).)*[,;.:]?"""
+# spaces, and then a piece that stays on one line: text in backticks, a command, or a single word
 _UNBREAKABLE = re.compile(rf"( *)(\(?`[^`]{{1,1000}}`[^ ]*|{_COMMAND}|[^ ]+)")
-# further lines of a message are indented by the width of this
+# The start of a message, such as `12:00:00  warning: ` or `   -> `. Wrapped lines are indented by its width.
 _LEAD = re.compile(r"(?:\d\d:\d\d:\d\d)? *(?:-> |- |error: |warning: |allowed: )?")
 
 
@@ -65,7 +66,7 @@ def wrap_after(prefix: str, text: str, columns: int) -> list[str]:
 
 
 def _indented(line: str, indent: int, columns: int) -> str:
-    """A command or a URL is indented less if it then fits."""
+    """Indent a wrapped line. One that is too long, such as a command or a URL, is indented less if it then fits."""
     room = columns - len(line)
     return " " * (min(indent, room) if columns and room >= 0 else indent) + line
 

@@ -38,6 +38,7 @@ async def save(backup: OnDemandBackup, output: Output) -> None:
 
 
 def _failure(results: Mapping[str, NodeResult]) -> UpgradeError:
+    """Build one error that lists each failed node with its reason."""
     errors = {node: result.error for node, result in results.items() if result.error}
     kind = next((kind for kind in _FIXES if any(isinstance(error, kind) for error in errors.values())), StepError)
     reasons = "".join(

@@ -72,7 +72,7 @@ class FleetCheck:
             raise UsageError(f"--contexts: the kubeconfig has no context {some_of([*map(repr, unknown)])}", fix)
         if not wanted:
             raise UsageError("the kubeconfig has no contexts", fix)
-        # natural() converts digits to numbers, which is safe for ASCII only
+        # natural_sort_key converts digits to numbers, which is safe for ASCII only
         return sorted(wanted, key=lambda name: (natural_sort_key(name.encode("ascii", "replace").decode()), name))
 
     async def _check(self, context: str) -> ClusterCheck:
@@ -86,7 +86,10 @@ class FleetCheck:
             await world.close()
 
     async def _inspect(self, world: World) -> ClusterCheck:
-        """What was read stays in the row, even if no target can be chosen or the API server stops answering."""
+        """Run the checks on one cluster, and return its row. An error becomes the row's state and message.
+
+        What was read stays in the row, even if no target can be chosen or the API server stops answering.
+        """
         cluster = ClusterCheck(state="unreachable")
         try:
             await require_api(world)
@@ -116,6 +119,7 @@ def _table(clusters: Mapping[str, ClusterCheck]) -> Iterator[str]:
 
 
 def _row(context: str, cluster: ClusterCheck) -> tuple[str, ...]:
+    """Return the cells of _COLUMNS. `?` marks a value that is unknown, or for which a control plane was not read."""
     last = (cluster.state, "; ".join(_reasons(cluster)))
     if cluster.version is None or cluster.oldest is None:
         return context, *"-" * (len(_COLUMNS) - 3), *last

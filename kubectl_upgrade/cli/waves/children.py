@@ -1,7 +1,8 @@
 """Runs functions in forked child processes, and collects their output and results.
 
 A child needs no start-up time and shares the parent's memory for the code. Forking is only safe without threads, so the
-parent never contacts a cluster itself. No child outlives the parent: it detaches, as on SIGTERM, when the parent dies.
+parent never contacts a cluster itself. No child outlives the parent: it sends itself SIGTERM when the parent dies. A
+child that runs a plan then *detaches*: it exits at once, while steps that are running on nodes continue there.
 """
 
 import os
@@ -49,12 +50,14 @@ class Exit[T]:
 
 @dataclass(slots=True)
 class _Child:
+    """A running child, with the parent's ends of its three pipes."""
+
     name: str
     pid: int
     stdout: int
     stderr: int
     result: int
-    """no program that the child runs inherits this pipe, so its end means that the child has exited"""
+    """the pipe for its pickled result. No process that it starts inherits this one, so end of file means it exited"""
     unread: dict[int, bytearray] = field(default_factory=dict)
     """by open pipe: an incomplete line, or the result so far"""
 
@@ -130,7 +133,10 @@ class Children[T]:
             yield from _lines(child, pipe, self._close(child, pipe))
 
     def _reap(self, child: _Child) -> Iterator[Line | Exit[T]]:
-        """Collect the rest of the output without waiting for its end: an ssh master may keep the pipes open."""
+        """Yield the last lines of a child that has exited, and then its Exit.
+
+        This does not wait for the end of its output, because an ssh master may keep the pipes open.
+        """
         result = self._close(child, child.result)
         code = os.waitstatus_to_exitcode(os.waitpid(child.pid, 0)[1])
         del self._running[child.name]
@@ -188,5 +194,6 @@ def _leave_terminal(stdout: int, stderr: int) -> None:
 
 
 def _detach_at_end_of(pipe: int) -> None:
+    """Block until the parent has closed the pipe or died, then send SIGTERM to this process."""
     os.read(pipe, 1)
     os.kill(os.getpid(), signal.SIGTERM)

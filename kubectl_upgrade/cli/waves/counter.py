@@ -1,13 +1,13 @@
-"""Progress of work that is repeated for each plan of a wave."""
+"""Prints the progress of work that is repeated for each plan of a directory."""
 
 import sys
 import time
 
 from kubectl_upgrade.cli.terminal.output import notify
 
-# a terminal is never silent for longer than three seconds
+# a terminal must never be silent for longer than three seconds
 TERMINAL_SECONDS = 2.0
-# nor a log for 30, even if two kinds of work in a row each end just before their first line
+# a log must get a line every 30 seconds, even if two counters in a row each finish just before their first line
 _LOG_SECONDS = 12.0
 
 

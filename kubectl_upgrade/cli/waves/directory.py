@@ -1,4 +1,7 @@
-"""Reads a directory of plans. File names are untrusted input: they choose a context and an ssh configuration."""
+"""Reads a *wave*: a directory with one plan for each cluster, in a file named CONTEXT.upgrade.yaml.
+
+File names are untrusted input, because they choose a kubeconfig context and an ssh configuration.
+"""
 
 import hashlib
 import re
@@ -16,6 +19,7 @@ from kubectl_upgrade.planfile.plan import Plan, digest
 from kubectl_upgrade.planfile.read import load_checked
 from kubectl_upgrade.text.formatting import natural_sort_key, several, some_of
 
+# parses a plan from the bytes and the name of its file
 type Load = Callable[[bytes, str], Plan]
 # gets each valid plan with the bytes of its file
 type Visit = Callable[[Member, Plan, bytes], None]
@@ -109,7 +113,7 @@ def _plan_files(directory: Path) -> list[tuple[str, Path]]:
     files = [(name["context"], entry) for entry, name in names.items() if name is not None]
     if not files:
         raise UsageError(f"the directory {directory} contains no plans", fix=_WRITE_ONE)
-    # natural() converts digits to numbers, which is safe for ASCII only
+    # natural_sort_key converts digits to numbers, which is safe for ASCII only
     return sorted(files, key=lambda file: natural_sort_key(file[0].encode("ascii", "replace").decode()))
 
 

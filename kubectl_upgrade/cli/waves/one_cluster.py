@@ -1,4 +1,4 @@
-"""What the child process of one cluster does, and the state that it reports to the parent."""
+"""Runs one plan of a directory in its cluster's child process, and returns the cluster's state for the parent."""
 
 import asyncio
 from collections.abc import Callable
@@ -25,9 +25,11 @@ from kubectl_upgrade.model.errors import (
 from kubectl_upgrade.planfile.plan import Plan
 from kubectl_upgrade.world import World
 
-# runs one plan, as the command does for a single file. `apply` returns its sentence about workloads
+# Runs one plan, as the command does for a single file. For `apply`, it returns a sentence about the health of the
+# workloads; for `prepare`, None.
 type Work = Callable[[World, Plan], str | None]
 
+# the state after each kind of error, if the run has not changed any node
 _UNCHANGED: dict[type[UpgradeError], State] = {
     PreflightError: "blocked",
     AccessError: "unreachable",
@@ -36,7 +38,7 @@ _UNCHANGED: dict[type[UpgradeError], State] = {
 
 
 def run_cluster(connection: Connection, work: Work, success: State, member: Member) -> ClusterState:
-    """Run one plan of the wave. `success`: the cluster's state if that works."""
+    """Run one plan, print any error, and return the cluster's state. `success` is the state if the plan finishes."""
     try:
         plan = member.plan()
         world = replace(connection, context=member.context).world()
@@ -72,7 +74,10 @@ async def _require_no_campaign(world: World, plan: Plan) -> None:
 
 
 def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
-    """Asks only the local journal: the parent must learn of a failure at once, also if the API server is down."""
+    """Return the state of a cluster whose run has ended with this error.
+
+    This reads only the local journal: the parent must learn of a failure at once, also if the API server is down.
+    """
     if isinstance(error, LockedError):
         return ClusterState(state="locked", message=error.message)
     cluster = ClusterState(state="failed", message=error.message, approval=error.approval, health=error.downtime)
@@ -94,6 +99,7 @@ def _state_after(error: UpgradeError, world: World, plan: Plan) -> ClusterState:
 
 
 async def _with_journal(cluster: ClusterState, world: World, plan: Plan) -> ClusterState:
+    """Add the ID of the unfinished run, its stage, and whether it has changed a node, from the local journal."""
     journal = await world.state.resume(plan.cluster.uid)
     if journal is None:
         return cluster

@@ -1,4 +1,15 @@
-"""`apply DIR` and `prepare DIR`: check the whole wave, ask once, run its clusters, and print how each has ended."""
+"""`apply DIR` and `prepare DIR`: read all clusters, ask once, run their plans, and print how each has ended.
+
+A *wave* is a directory with one plan for each cluster, named after its kubeconfig context. A *campaign* is the name
+that --campaign gives to a rollout. Under it, each cluster records its own progress, so any machine can continue it.
+
+The states of a cluster that matter here:
+- `done`, or `ready` after `prepare`: it has finished.
+- `pending`, `running`: it has not started, or not ended. `waiting`: its maintenance window is closed.
+- `paused`: its campaign needs --approve to continue. `stopped`: by a signal, --pause-after or another safe stop.
+- `failed`: its run has ended with an error. `outage`: its plan is done, but an application is down.
+- `locked`: another run or campaign holds it. `invalid`: its context or its plan file is wrong.
+"""
 
 import gc
 import signal
@@ -44,6 +55,7 @@ from kubectl_upgrade.review.plan_warnings.risks import risks
 from kubectl_upgrade.text.formatting import several, some_of
 from kubectl_upgrade.text.redaction import redacted
 
+# each cluster runs in a forked child process, which needs these modules
 _USED_BY_CHILDREN = (
     "cli.terminal.progress",
     "engine.apply",
@@ -55,6 +67,7 @@ _USED_BY_CHILDREN = (
     "world.state.directory",
 )
 _FINISHED = {"done", "ready"}
+# unfinished, but nothing has gone wrong
 _WAITING = {"pending", "running", "waiting", "paused", "stopped"}
 
 
@@ -79,7 +92,10 @@ class WaveOptions:
 def apply_wave(
     directory: Path, connection: Connection, options: WaveOptions, work: Work, check: Callable[[Plan], None]
 ) -> None:
-    """Apply every plan that is not done. `check` raises UsageError if the command's flags do not fit a plan."""
+    """Call `work` for every plan that is not done, and raise an error unless all clusters finish.
+
+    `check` is called with each plan first, and raises UsageError if the command's flags do not fit it.
+    """
     with _last_event(options.progress) as last_event:
         summary = _Summary(check)
         wave = read_wave(directory, summary.add)
@@ -101,7 +117,11 @@ def apply_wave(
 
 
 def _without_campaign(cluster: ClusterState) -> ClusterState:
-    """The next maintenance has the same digest as the last, so an earlier campaign's result must not count as done."""
+    """Return the cluster's state for an `apply` without --campaign.
+
+    A maintenance plan (which changes no version) has the same digest each time that it is due. If an earlier campaign
+    has finished it, the cluster is reported as `locked`, because `done` would suggest that this command has run it.
+    """
     if cluster.state == "done" and cluster.repeatable and cluster.campaign:
         return replace(
             cluster, state="locked", message="this maintenance has run before; repeat it with a new --campaign"
@@ -123,7 +143,11 @@ def prepare_wave(directory: Path, connection: Connection, options: WaveOptions, 
 
 
 def _checked_states(wave: Wave, connection: Connection, campaign: Campaign | None) -> dict[str, ClusterState]:
-    """Read all clusters, in a child. Raises PlanError if a file name is no context, or leads to another cluster."""
+    """Read the state of every cluster, by context, and print the totals.
+
+    A child process does the reading, because that starts threads, after which the parent could not fork safely. Raises
+    PlanError if a plan's file name is not a context, or if that context leads to another cluster.
+    """
     states: dict[str, ClusterState] = {}
     _load_for_children(connection)
     with Children[dict[str, ClusterState]]() as children:
@@ -157,7 +181,7 @@ def _load_for_children(connection: Connection) -> None:
 
 @dataclass(slots=True)
 class _Summary:
-    """Collects what the confirmation says while the plans are read."""
+    """Collects the lines of the confirmation prompt while the plans are read, and checks the flags against each."""
 
     check: Callable[[Plan], None]
     contexts: dict[str, list[str]] = field(default_factory=dict)
@@ -188,6 +212,10 @@ def _confirm(summary: _Summary, wanted: set[str], options: WaveOptions) -> None:
 
 
 def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, last_event: dict[str, object]) -> None:
+    """Run the queued clusters, print the final table, and raise an error unless all have finished.
+
+    Also adds the final states to `last_event`, the fields of the JSON event `wave-ends`.
+    """
     if options.progress == "json":
         _write_event("wave-begins", **wave_data(wave, queue.states))
     queued = len(queue.queued)
@@ -204,7 +232,10 @@ def _run(wave: Wave, queue: WaveQueue, runner: Runner, options: WaveOptions, las
 
 
 def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str, ClusterState]) -> str:
-    """The command that continues. It retries failures only if no cluster is paused, and never accepts an outage."""
+    """Return the `apply` command that continues the wave: the operator's own, with the next approvals and pause.
+
+    It approves the paused clusters, or the failed ones if none is paused. It never accepts an outage.
+    """
     paused = [cluster.approval for cluster in states.values() if cluster.state == "paused" and cluster.approval]
     failed = [cluster.approval for cluster in states.values() if cluster.state == "failed" and cluster.approval]
     command = replace(typed, approve=tuple(dict.fromkeys((*typed.approve, *(paused or failed)))))
@@ -215,15 +246,25 @@ def _apply_again(typed: ApplyCommand, options: WaveOptions, states: Mapping[str,
 
 
 def _next_pause_after(states: Mapping[str, ClusterState]) -> str | None:
-    """The next value of --pause-after. None until every cluster has reached it, or if no value fits all plans."""
+    """Return the --pause-after that the continuing command needs.
+
+    - A stage such as `v1.36.2/add-ons`: all clusters have reached the pause, and this is the next one for all of them.
+    - "": all unfinished clusters have passed their last pause, so the flag is dropped.
+    - None: the flag stays as it is, because a cluster has not reached the pause, or no one value fits all plans.
+    """
     values = {cluster.next_pause_after for cluster in states.values() if cluster.state not in _FINISHED}
+    # the plan of a finished cluster may lack the stage that the others would pause after
     if values != {""} and any(cluster.state in _FINISHED for cluster in states.values()):
         return None
     return values.pop() if len(values) == 1 else None
 
 
 def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> UpgradeError | None:
-    """None if every cluster is done; exit code 8 if the others only wait; 9 if some have an outage instead; else 5."""
+    """Return the error that the command ends with, or None if every cluster has finished.
+
+    It is StoppedError (exit code 8) if the unfinished clusters only wait to be continued, OutageError (9) if the only
+    problems are outages, TerminatedError (143) after SIGTERM in a campaign, and otherwise StepError (5).
+    """
     left = {context: cluster for context, cluster in queue.states.items() if cluster.state not in _FINISHED}
     if not left:
         return None
@@ -247,7 +288,10 @@ def _outcome(queue: WaveQueue, signals: list[int], options: WaveOptions) -> Upgr
 
 
 def _approvals(states: Mapping[str, ClusterState]) -> str:
-    """Separate flags for each kind of stop, so that approving the canaries does not also retry what failed."""
+    """Return lines that say which --approve values continue the paused clusters, the failed ones, and the outages.
+
+    Each kind has its own line, so that approving the canaries does not also retry what has failed.
+    """
     lines = ""
     kinds = (
         ("paused", "continue", "paused cluster"),
@@ -261,6 +305,7 @@ def _approvals(states: Mapping[str, ClusterState]) -> str:
 
 
 def _by_state(states: Mapping[str, ClusterState]) -> str:
+    """Count the clusters in each state: `3 paused, 1 failed`."""
     return ", ".join(
         f"{count} {state}" for state, count in Counter(cluster.state for cluster in states.values()).most_common()
     )

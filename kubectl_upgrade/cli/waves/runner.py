@@ -1,4 +1,4 @@
-"""Runs the clusters of a wave, each in a child process, and prints their output under their context's name."""
+"""Runs a directory of plans, each cluster in a child process, and prints their output after their context's name."""
 
 import signal
 import sys
@@ -23,10 +23,10 @@ _TICK_SECONDS = 0.1
 
 
 class Runner:
-    """Starts clusters from the queue until it is empty or halted, or a signal arrives; then waits for them.
+    """Starts clusters from the queue until it is empty, too many have failed, or a signal arrives; then waits for them.
 
     Ctrl-C is passed on to every cluster, which stops as a single `apply` does. A second Ctrl-C, SIGTERM or SIGHUP makes
-    all of them detach at once.
+    all of them detach: they exit at once, while steps that are running on nodes continue there.
     """
 
     def __init__(self, wave: Wave, queue: WaveQueue, work: Callable[[Member], ClusterState], parallel: int) -> None:
@@ -94,6 +94,7 @@ class Runner:
             self._notify(f"{line.name:<{self._width}}  {line.text}")
 
     def _finish(self, ended: Exit[ClusterState]) -> None:
+        """Record and print the state of a cluster whose process has exited, with or without a result."""
         context, halted = ended.name, self._queue.halted
         before = self._queue.states[context]
         del self._running[context]
@@ -124,6 +125,7 @@ class Runner:
             )
 
     def _break_silence(self) -> None:
+        """Print which clusters are still running, if nothing has been printed for a while."""
         now = time.monotonic()
         if not self._running or is_prompting() or now - self._printed_at < quiet_seconds():
             return

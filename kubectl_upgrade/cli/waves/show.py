@@ -1,4 +1,7 @@
-"""`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names and size."""
+"""`show DIR`: one screen for all plans, then one review for each group of plans that differ only in names and size.
+
+A *wave* is such a directory, with one plan for each cluster.
+"""
 
 import sys
 from collections.abc import Iterator, Sequence
@@ -64,6 +67,7 @@ class GroupReview(NamedTuple):
 
     @property
     def row(self) -> tuple[str, ...]:
+        """The group's cells for _GROUP_COLUMNS."""
         group, plan = self.group, self.group.plan
         way = f"{plan.purpose} {' -> '.join(map(str, plan.version_path))}"
         nodes, differs = group.sizes, ", ".join(group.differs_in) or "-"

@@ -1,4 +1,4 @@
-"""`status DIR`: one table for all clusters of a wave."""
+"""`status DIR`: prints one table for all clusters of a *wave*, which is a directory with one plan for each."""
 
 import select
 import sys

@@ -22,9 +22,10 @@ _AT_ONCE = 32
 
 
 def survey(wave: Wave, connection: Connection, quiet: float, campaign: str = "") -> dict[str, ClusterState]:
-    """The state of each cluster of a wave, by context. `campaign`: count only runs of this campaign as ours.
+    """Return the state of each cluster in a directory of plans, by context.
 
-    `quiet`: the `quiet_seconds` of the command, because a child process does not see its terminal.
+    With `campaign`, only a run of that campaign counts as the plan's own. `quiet` is the number of seconds before
+    progress is printed. The caller passes it, because a child process cannot tell whether the output is a terminal.
     """
     members = {member.context: member for member in wave.members}
     return ask_each(list(members), lambda context: _state(members[context], connection, campaign), _AT_ONCE, quiet)
@@ -72,6 +73,7 @@ async def _state(member: Member, connection: Connection, campaign: str) -> Clust
         return ClusterState(state="invalid", message=str(error))
     try:
         cluster = await cluster_state(world, plan, campaign)
+        # usually no child process runs for these states, so close a stale local record of the run here
         if cluster.state in {"done", "outage", "aborted"}:  # no process is started for these, which would do it
             await close_ended_run(world, plan.cluster.uid)
         return cluster

@@ -1,4 +1,4 @@
-"""The state of a wave's clusters: as a table for people, and as data for programs."""
+"""Formats the states of a *wave*, a directory with one plan for each cluster: as a table, and as data for programs."""
 
 import re
 from collections import Counter
@@ -43,7 +43,7 @@ def cluster_table(rows: Iterable[Sequence[str]], stream: TextIO) -> list[str]:
 
 
 def totals(states: Iterable[str]) -> str:
-    """`40 clusters: 36 done, 3 paused, 1 failed`."""
+    """Count the clusters in each state: `40 clusters: 36 done, 3 paused, 1 failed`."""
     counts = Counter(states)
     listed = ", ".join(f"{count} {state}" for state, count in counts.most_common())
     return f"{several(counts.total(), 'cluster')}: {listed}"

@@ -1,4 +1,7 @@
-"""The report of a run as one HTML page. It loads nothing, and its policy forbids scripts, images and fonts."""
+"""Renders the report of a run as one HTML page, whose Content-Security-Policy forbids scripts, images and fonts.
+
+A run consists of one or more *applies*, the calls of `apply` that worked on it. Its *targets* are usually nodes.
+"""
 
 from base64 import b64encode
 from collections import Counter
@@ -91,6 +94,7 @@ def _header(report: RunReport) -> Element:
 
 
 def _figures(report: RunReport) -> Element:
+    """The four key figures at the top of the page, each with a name, a value and a detail."""
     done, planned = report.nodes
     roles = Counter(target.role for target in report.targets)
     nodes = f"{several(roles['control plane'], 'control plane')}, {several(roles['worker'], 'worker')}"
@@ -121,6 +125,7 @@ def _kinds(report: RunReport, left: list[Apply]) -> str:
 
 
 def _span(report: RunReport) -> str:
+    """The detail for the run time: how much time passed between applies if that is significant, or else the end."""
     if not report.applies:
         return ""
     whole = (report.applies[-1].ended - report.applies[0].began).total_seconds()
@@ -209,6 +214,7 @@ def _detailed_targets(report: RunReport) -> list[TargetReport]:
 
 
 def _left_out(report: RunReport, detailed: Sequence[TargetReport]) -> Element | None:
+    """A note that says how many targets are shown without their steps; None if all have them."""
     if not (more := sum(bool(target.works) for target in report.targets) - len(detailed)):
         return None
     text = "Of the workers, those that failed or were interrupted are shown, and the slowest. "

@@ -1,4 +1,8 @@
-"""The timeline of a run as SVG: one row each for the API, etcd and every node."""
+"""The timeline of a run as SVG: one row each for the API, etcd and every node.
+
+The axis shows only the *applies*, the calls of `apply` that worked on the run. The time between two of them is a
+*break* of fixed width.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

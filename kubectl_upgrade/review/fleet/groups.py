@@ -24,7 +24,7 @@ from kubectl_upgrade.text.formatting import several
 from kubectl_upgrade.world import Json
 
 IGNORED = "the number of workers, names, addresses, UIDs, host keys and the hashes of existing files and objects"
-# no text in a plan may contain a control character, so no text can pass for a placeholder
+# replaces a name; a plan cannot contain control characters, so its own text never equals a placeholder
 _PLACEHOLDER = "\0{}\0"
 # a whole host name or IPv4 address; or a whole IPv6 address
 _WORD = re.compile(r"(?<![\w:])[0-9a-f]*(?::[0-9a-f]*){2,}(?![\w:])|\w+(?:[.-]+\w+)*")

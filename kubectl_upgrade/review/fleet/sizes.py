@@ -13,12 +13,16 @@ from kubectl_upgrade.steps.waits import WaitAddOns
 from kubectl_upgrade.text.formatting import natural_sort_key, some_of
 from kubectl_upgrade.world import Json
 
-# no text in a plan may contain a control character, so none can pass for these
+# Placeholders for a value that follows from the number of nodes, and for lists of all workers and of all nodes. A plan
+# cannot contain control characters, so its own text never equals one of them.
 _DERIVED, _ALL_WORKERS, _ALL_NODES = "\0", "\1", "\2"
 
 
 def remove_size(plan: Plan, data: Json) -> None:
-    """`data`: the encoded plan. A value that differs from what `plan` derives from the size is kept."""
+    """Change `data`, the encoded plan, in place: remove its workers, and replace what depends on their number.
+
+    A value that differs from what `plan` would derive from that number is kept, because it was chosen or edited.
+    """
     nodes = node_count(plan)
     sizes = {pool["name"]: len(pool.pop("nodes")) for pool in data.get("pools", ())}
     for entry in data.get("machineDeployments", ()):
@@ -35,12 +39,16 @@ def remove_size(plan: Plan, data: Json) -> None:
 
 
 def _mark_derived(data: Json, key: str, derived: object) -> None:
+    """Replace `data[key]` with a placeholder if it has the value that `plan` derives. A missing key counts as False."""
     if data.get(key, False) == derived:
         data[key] = _DERIVED
 
 
 def _findings(plan: Plan, findings: list[Json]) -> Iterator[Json]:
-    """A finding that every worker has counts once, whether it is repeated for each or begins with a list of them."""
+    """Yield the findings of checks, with a single one without names in place of those that all workers share.
+
+    Checks report these in two forms: once for each worker, or once with a message that begins like `w1, w2, w3: `.
+    """
     workers = {node.name for pool in plan.pools for node in pool.nodes}
     lists = dict(_lists(plan, workers))
     alike: dict[str, list[Json]] = {}

@@ -1,4 +1,9 @@
-"""Warnings about edits of stages, options and waivers, except those that are harmless or have another warning."""
+"""Warnings about edits of stages, options and waivers, except those that are harmless or have another warning.
+
+The functions compare `plan`, as the file has it now, with `original`, as it was generated. `part` identifies a stage as
+`VERSION/NAME`, such as `v1.35.4/workers`. `reported` has the names of the plan's other warnings, such as
+`removed/drain-node`: an edit that one of them describes gets no second warning.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -19,9 +24,9 @@ from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.hooks import Hook
 from kubectl_upgrade.text.formatting import some_of
 
-# in the path of a change: `steps[drain-node].onTimeout`, `after.pause`, `order of steps`
+# what precedes the field's name in the path of a change: `steps[drain-node].onTimeout`, `after.pause`, `order of steps`
 _BEFORE_FIELD = re.compile(r"^(steps\[.*?\]\.|after\.|order of )")
-# field → the risk that an edit of it may cause
+# field → the name of the warning that an edit of it may already have caused
 _RISKS = {
     "unmanagedPods": "unmanaged-pods",
     "maxUnavailable": "max-unavailable",
@@ -42,7 +47,7 @@ class _EditedField(NamedTuple):
 
 
 def edited_choices(plan: Plan, original: Plan, reported: Collection[str]) -> Iterator[PlanWarning]:
-    """`reported`: the names of the plan's other warnings."""
+    """Yield warnings for added stages, edited fields, removed stages, and a changed order of stages."""
     generated, stages = stages_by_part(original), stages_by_part(plan)
     former_names = _former_names(generated, stages)
     yield from (_edited_stage(stages[part], "added") for part in stages if part not in former_names)
@@ -84,7 +89,7 @@ def _edited_stage(stage: Stage, how: str) -> PlanWarning:
 
 
 def _removed_stages(plan: Plan, original: Plan, kept: set[str], reported: Collection[str]) -> Iterator[PlanWarning]:
-    """Those whose absence no other warning describes. One without targets has lost its nodes, which has a warning."""
+    """Yield a warning for each generated stage that is gone, unless another warning covers its steps or its nodes."""
     abandoned = abandoned_nodes(plan, original)
     for hop, stage, targets in stages_of(original):
         if f"{hop.to}/{stage.stage}" in kept or all(target.name in abandoned for target in targets):

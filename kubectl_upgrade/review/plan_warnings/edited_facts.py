@@ -15,7 +15,10 @@ _OF_NODES = {"pools", "controlPlanes"}
 
 
 def edited_facts(plan: Plan, original: Original, parts: list[Edit]) -> Iterator[PlanWarning]:
-    """`parts`: the edited parts of the plan."""
+    """Yield warnings for removed nodes, workers in another pool, and any other edit of what `plan` has found.
+
+    `original` is what the file records about the plan as it was generated, and `parts` are the edited sections.
+    """
     gone = [entry.name for edit in parts if edit.part in _OF_NODES for entry in _entries(edit, removed=True)]
     if gone:
         yield PlanWarning("nodes-removed", "Nodes were removed from the plan, and stay as they are", some_of(gone, 10))
@@ -36,11 +39,12 @@ def _moved_workers(plan: Plan, generated: Mapping[str, str]) -> Iterator[PlanWar
 
 
 def _entries(edit: Edit, *, removed: bool) -> list[EditedEntry]:
+    """The entries that an edit has removed from a section; with `removed=False`, all its other edited entries."""
     return [entry for entry in edit.entries or () if (entry.how == "removed") == removed]
 
 
 def _edited_fact(edit: Edit) -> Iterator[PlanWarning]:
-    """Entries that are only reordered get no warning."""
+    """Yield the warning for an edited section, unless its entries were only reordered, or nodes only removed."""
     entries = _entries(edit, removed=False) if edit.part in _OF_NODES else edit.entries or ()
     if entries or edit.entries is None:
         text = f"What `plan` found in the cluster was edited in {edit.part}"

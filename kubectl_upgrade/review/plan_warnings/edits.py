@@ -1,4 +1,7 @@
-"""The warnings about a plan's edits, which only the trailer of its file reveals."""
+"""The warnings about edits that were made to a plan file after `plan` wrote it.
+
+Edits are found through the comments at the end of the file, which hold checksums and a copy of the generated plan.
+"""
 
 from collections.abc import Collection, Iterator
 
@@ -14,7 +17,10 @@ _NO_WARNING = {Edit("madeBy", "changed"), Edit("waivers", "added")}
 
 
 def edit_warnings(plan: Plan, edits: Edits | None, reported: Collection[str]) -> Iterator[PlanWarning]:
-    """`reported`: the names of the plan's other warnings."""
+    """Yield the warnings for these edits. `edits` is None if the file's checksums are missing or unreadable.
+
+    `reported` has the names of the plan's other warnings, which are not repeated.
+    """
     if edits is None:
         text = "The file's checksums are missing or unreadable, so deleted nodes, findings and hooks go unnoticed"
         yield PlanWarning("no-checksums", text)
@@ -28,7 +34,10 @@ def edit_warnings(plan: Plan, edits: Edits | None, reported: Collection[str]) ->
 
 
 def _without_original(parts: list[Edit]) -> Iterator[PlanWarning]:
-    """Any of these edits may have deleted a safeguard, so `--allow edited` alone does not accept them."""
+    """Yield the warnings for a file whose checksums show edits, but which has no copy of the generated plan.
+
+    Any of these edits may have deleted a safeguard. They also get `no-checksums`, so `--allow edited` is not enough.
+    """
     for edit in parts:
         name = edit.part.rpartition("/")[2]
         yield PlanWarning("edited", f"The plan was edited in {name}", str(edit), name)

@@ -1,4 +1,8 @@
-"""Warns about soaks that will test no application. engine/loop/soak.py counts what they really test."""
+"""Warns about soaks that will test no application.
+
+A *soak* is a wait after the first workers of a pool, its *canaries*, in which applications can show problems with the
+new version. This module predicts from the plan; engine/loop/soak.py counts what a soak has really tested.
+"""
 
 from collections.abc import Iterator, Sequence
 

@@ -12,6 +12,7 @@ MAY_INCREASE = frozenset(
     {"timeoutSeconds", "maxTimeoutSeconds", "limitSeconds", "stallSeconds", "recoveryLimitSeconds", "soakSeconds"}
 )
 MAY_DECREASE = frozenset({"maxUnavailable", "maxFailures", "workersAtOnce"})
+# field → its most cautious value, to which it may always be changed
 SAFEST = {
     "onTimeout": "stop",
     "emptyDir": "stop",

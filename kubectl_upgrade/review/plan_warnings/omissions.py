@@ -11,9 +11,10 @@ from kubectl_upgrade.steps.components.etcd import BackupEtcd
 
 
 def omissions(plan: Plan, original: Plan, reported: Collection[str]) -> Iterator[PlanWarning]:
-    """`reported`: the names of the plan's other warnings.
+    """Yield a warning for each step or option that applies to fewer targets (nodes) than in the generated plan.
 
-    Targets are counted instead of compared, because any control plane may be the first one.
+    Targets are counted instead of compared, because any control plane may be the first one. `reported` has the names of
+    the plan's other warnings, which are not repeated.
     """
     abandoned = abandoned_nodes(plan, original)
     now = _target_counts(plan, abandoned)

@@ -50,7 +50,10 @@ def risks(plan: Plan) -> Iterator[PlanWarning]:
 
 
 def waivers(plan: Plan, today: date) -> Iterator[PlanWarning]:
-    """A waiver also accepts the blockers that appear after the review, until it expires, unless it has `covers`."""
+    """Yield a warning for each waiver that has not expired, except `drain`, which `risks` reports.
+
+    Unless it has `covers`, a waiver also accepts the blockers that appear after the review.
+    """
     for waiver in plan.waivers:
         if waiver.check != DRAIN and not waiver.is_expired(today):
             text = f"The check {waiver.check} is waived, so its blockers do not stop the run"
@@ -58,6 +61,7 @@ def waivers(plan: Plan, today: date) -> Iterator[PlanWarning]:
 
 
 def _pool_limits(plan: Plan) -> Iterator[PlanWarning]:
+    """Warn if more than half of a pool's workers may be unavailable at once, or may fail without stopping the run."""
     sizes = {pool.name: len(pool.nodes) for pool in plan.pools}
     unavailable: dict[str, None] = {}
     failing: dict[str, None] = {}

@@ -1,6 +1,7 @@
-"""Steps of the default plan that a plan omits on some nodes, or runs at another point of the upgrade.
+"""Warns about safeguards of the default plan, such as backups, drains and waits, that a plan omits or has moved.
 
-The comparison is by node and by kind of step, so renaming, splitting or merging stages makes no difference.
+The default plan is the one that `plan` would write without options. Each *hop* (the upgrade to one version) is compared
+by node and by kind of step, so renaming, splitting or merging stages makes no difference.
 """
 
 from collections import Counter
@@ -29,7 +30,7 @@ from kubectl_upgrade.text.formatting import some_of
 
 
 class _Use(NamedTuple):
-    """One step on one target, and how far the hop has come when it runs."""
+    """One step on one target, and which components have already been upgraded when it runs."""
 
     step: str
     target: str
@@ -67,12 +68,16 @@ def removed_step(plan: Plan, step: str, detail: str = "") -> PlanWarning:
 
 
 def _in_upgrade_order(plan: Plan) -> Plan:
-    """Any control plane may be the first one. The default plan then starts with the same."""
+    """Return the plan with the control plane that it upgrades first at the head of its list.
+
+    Any control plane may be the first one. The default plan that is derived from the result starts with the same.
+    """
     first = [target.name for _, stage, targets in stages_of(plan) if stage.steps_of(KubeadmApply) for target in targets]
     return replace(plan, control_planes=tuple(sorted(plan.control_planes, key=lambda node: node.name not in first[:1])))
 
 
 def _uses(plan: Plan, hop: Hop) -> Counter[_Use]:
+    """Count the safeguards that a hop runs, by step, by target, and by their point in the upgrade."""
     uses = Counter[_Use]()
     apiserver = workers = False
     kubelets: set[str] = set()
@@ -95,6 +100,10 @@ def _uses(plan: Plan, hop: Hop) -> Counter[_Use]:
 
 
 def _is_safeguard(step: Step) -> bool:
-    """Tests, downloads, backups and waits, and the steps that the summary promises but no invariant requires."""
+    """Whether omitting this step deserves a warning.
+
+    That holds for tests, downloads, backups and waits, and for steps that the plan's summary promises but its
+    validation does not require, such as drains.
+    """
     promised = needs_drain(step) or isinstance(step, DrainNode | ContainerdStep | Renewal)
     return (step.NON_DISRUPTIVE and not isinstance(step, CleanUp)) or step.WAITS or promised

@@ -172,6 +172,7 @@ class KubernetesCluster(Cluster):
         content_type: str = "application/json",
         parse: _Parse | None = None,
     ) -> Reply:
+        """Send a request with the retries that the class describes. Raises ApiError unless it succeeds."""
         url = quote(path, safe="/:~?=&") + (f"?{urlencode(query)}" if query else "")
         loop = asyncio.get_running_loop()
         asked = partial(self._ask, method, url, body, content_type, parse)
@@ -192,6 +193,11 @@ class KubernetesCluster(Cluster):
         return reply
 
     def _ask(self, method: str, url: str, body: Json | None, content_type: str, parse: _Parse | None) -> Reply:
+        """Send a request, and repeat it if a rejection (401, 403) may be temporary. This blocks, so use a thread.
+
+        After 401, it logs in again if that is possible. An API server that is still starting may also reject valid
+        requests, so the reply gets `starting` for a 401 after an earlier success, and for a 403 while /readyz fails.
+        """
         reply = self._send(method, url, body, content_type, parse)
         if reply.status == HTTPStatus.UNAUTHORIZED and self._credentials.refused(reply.sent):
             reply = self._send(method, url, body, content_type, parse)

@@ -46,7 +46,7 @@ class KubernetesOptions:
     connections: int = 16
     """the maximum number of concurrent requests"""
     retry: bool = True
-    """retry a GET once when its connection breaks"""
+    """repeat reads and dry runs when their connection breaks, and reads when the server is overloaded"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -118,6 +118,7 @@ class HooksDirectory(Hooks):
                 raise StepError(f"starting {hook.path}: {error.strerror}", "fix that, then run apply again") from error
 
     def _kubeconfig(self, directory: Path) -> dict[str, str]:
+        """Write a kubeconfig that selects our cluster into `directory`, and return the hook's KUBECONFIG variable."""
         if self._kubernetes is None:
             return {}
         first, others = for_kubectl(self._kubernetes)

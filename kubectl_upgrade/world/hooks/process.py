@@ -11,16 +11,20 @@ from threading import Thread
 
 from kubectl_upgrade.text.redaction import redacted
 
-# The hook gets its own standard input. The shell's is a pipe that closes when this process exits for any reason. A
-# watcher then terminates the session, because the next `apply` starts the hook again. If pkill does not support
-# sessions, it terminates the process group. The outer parentheses keep the watcher from being the hook's child.
+# The shell script that starts the hook, which is its $0. Its standard input is a pipe from this process, which closes
+# when this process exits for any reason. The script:
+# 1. moves that pipe to descriptor 3, and gives the hook /dev/null instead;
+# 2. starts a watcher that waits for the pipe to close and then terminates the session, because the next `apply` starts
+# the hook again. If pkill does not support sessions, it terminates the process group. The outer parentheses keep the
+# watcher from being the hook's child;
+# 3. executes the hook.
 _WATCHED = (
     'exec 3<&0 </dev/null; ( (read -r _ <&3; pkill -TERM -s 0 || kill -TERM 0) >/dev/null 2>&1 & ); exec "$0" 3<&-'
 )
 _SECONDS_TO_END = 10.0
 # how long to wait for processes that a hook leaves behind, which may have started their own session
 _SECONDS_TO_FOLLOW = 1.0
-# bytes of output: its beginning, and its end if there is more
+# of a long output, only this many bytes at its beginning and at its end are kept
 _FIRST, _LAST = 1 << 20, 1 << 16
 
 

@@ -1,5 +1,6 @@
 """The commands that ssh runs on a node to get a root shell."""
 
+# markers by which the client follows the login; see _WITH_PASSWORD
 SUDO_PROMPT = "upgrade-cp-sudo-prompt"
 IS_ROOT = "upgrade-cp-is-root"
 BEGIN = "upgrade-cp-begin"
@@ -20,7 +21,9 @@ _WITH_PASSWORD = (
     f'printf %s {IS_ROOT[:7]} {IS_ROOT[7:]} >&2; until [ "$mark" = {BEGIN} ]; do read -r mark || exit; done; '
     "{then}' upgrade-cp"
 )
-# No request may leave a process behind that still prints: its output would become part of the next answer.
+# The loop that serves the requests that `remote_shell` describes. A response ends with the line `MARK EXIT_CODE` on
+# stdout, and `MARK` on stderr. No request may leave a process behind that still prints: its output would become part of
+# the next response.
 _EACH_REQUEST = (
     "while read -r mark size words; do "
     'if [ "$size" = 0 ]; then $become /bin/sh $words </dev/null; '

@@ -1,4 +1,8 @@
-"""Builds the shell scripts that are piped to a node: one installs the bundle, the other runs facts."""
+"""Builds the shell scripts that are piped to a node: one installs the bundle, the other runs facts.
+
+The *bundle* is the set of our scripts that a node needs for a run. A *fact* is a script that only reads the node's
+state.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -88,6 +92,7 @@ def _configured(script: str, binaries_url: str, containerd_url: str) -> str:
 
 
 def _program(start: str, lines: Sequence[str]) -> bytes:
+    """Return the script node/`start` with its libraries, followed by `lines`, which call its functions."""
     # One compound command: the shell reads all of it before running any of it, so a truncated script does nothing.
     text = node.inline_libraries(files(node).joinpath(start).read_text())
     return "\n".join(["{", text, *lines, "}", ""]).encode()

@@ -1,4 +1,9 @@
-"""Parses the answers of helper.sh and probe.sh, and turns the helper's refusals into errors."""
+"""Parses the answers of helper.sh and probe.sh, our scripts on a node, and turns the helper's refusals into errors.
+
+The helper answers with one status line, which data may follow: `upgrade-cp: exited 0`, `upgrade-cp: busy UNIT` or
+`upgrade-cp: held RUN EPOCH OWNER`. The last one quotes the node's *fence*, which names the only client that may change
+the node; each takeover of a run raises its epoch. `doing` describes the request, and `said` is the status line.
+"""
 
 import re
 from base64 import b64decode
@@ -25,7 +30,10 @@ _State = Literal["absent", "running", "exited", "interrupted", "stopped"]
 
 
 def parse_fact(line: bytes) -> tuple[str, FactOutput]:
-    """The name and the output of a fact, from its line in the answer of probe.sh."""
+    """Return the name and the output of a fact (a read-only script), from its line in the answer of probe.sh.
+
+    The line is `upgrade-cp: NAME BASE64`. The decoded text is the script's output, and its exit code on the last line.
+    """
     name, _, encoded = line.removeprefix(MARK).decode("ascii").partition(" ")
     printed = b64decode(encoded)
     if len(printed) >= _LONGEST_FACT:

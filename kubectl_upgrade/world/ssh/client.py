@@ -1,4 +1,8 @@
-"""Runs scripts on nodes over ssh. This is the only module that imports `sh`; its blocking calls run in threads."""
+"""Runs scripts on nodes over ssh. This is the only module that imports `sh`; its blocking calls run in threads.
+
+A *master* is OpenSSH's shared connection to a node (ControlMaster). A *session* is one ssh client on it, which runs a
+remote shell. In every method, `doing` describes the request for error messages.
+"""
 
 import asyncio
 import os
@@ -114,7 +118,10 @@ class Ssh:
     async def _as_root(
         self, machine: Machine, doing: str, request: Callable[[bytes, str], Answer], limit_seconds: float
     ) -> Answer:
-        """`request` takes the sudo password, which may be empty, and the destination."""
+        """Run `request` in a thread, with the sudo password if the node needs it, and raise an error if it fails.
+
+        `request` takes the password, which is empty for passwordless sudo, and the host to connect to.
+        """
         answer = await self._sudo.run(
             machine,
             doing,
@@ -126,6 +133,7 @@ class Ssh:
         return answer
 
     async def _in_thread(self, machine: Machine, run: Callable[[str], Answer]) -> Answer:
+        """Call `run` with the node's host in a thread, within the limits on sessions and on simultaneous handshakes."""
         if self._this_machine.needs_no_ssh(machine, self._destination(machine)):
             return await self._run(machine, run)
         first = machine not in self._masters

@@ -15,7 +15,8 @@ UNKNOWN_HOST_KEY = "its host key is not in known_hosts"
 SHOW_FINGERPRINT = "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub"
 _NOT_ROOT = re.compile(r"(sudo|sudo-rs|doas): ")
 _WRONG_MODE = re.compile(r"upgrade-cp install: (/[\w./-]+) must be owned by root and have mode 0700")
-# with the methods that the server offers. After a refusal by a jump host, more lines follow
+# `Permission denied (publickey,password).` with the methods that the server offers. It must be the last line: after a
+# refusal by a jump host, more lines follow.
 _DENIED = re.compile(r"Permission denied \(([a-z,-]+)\)\.\s*\Z")
 _CLOSED = "the connection was closed"
 _REFUSED = "the ssh connection was refused"

@@ -37,6 +37,7 @@ def _discarding_keys(arguments: list[str], destination: str) -> Iterator[str]:
         config = effective_config(arguments, host)
         if config.get("userknownhostsfile", "").partition(" ")[0] in {os.devnull, "none"}:
             yield host
+        # ProxyJump is a list such as `user@bastion:2222,[fd00::1]`; keep only the hosts
         jumps = (re.sub(r"^.*[@/]|:[0-9]+$|[][]", "", jump) for jump in config.get("proxyjump", "").split(","))
         hosts += [jump for jump in jumps if HOST.fullmatch(jump) and jump not in hosts]
         # ssh passes only the configuration file to the connection to a jump host

@@ -52,7 +52,7 @@ class SshOptions:
         return [*config, *jump, (f"{self.user}@" if self.user else "") + self.destination_of(machine)]
 
     def misses_entry_of(self, machine: Machine) -> bool:
-        """Whether ssh connects by address, although --ssh-config has settings that only the node's name gets."""
+        """Whether ssh connects by address, and so ignores a `Host` entry that --ssh-config has for the node's name."""
         if not self.config or self.destination != "address" or not HOST.fullmatch(machine.name):
             return False
         own = _login_settings(self.config, machine.name) - _login_settings(self.config, _UNLISTED_HOST)

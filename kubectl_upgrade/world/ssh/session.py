@@ -1,4 +1,8 @@
-"""A persistent shell on a node that runs requests as root, one at a time. Output and run time are limited."""
+"""A persistent shell on a node that runs requests as root, one at a time. Output and run time are limited.
+
+Each request has a random *mark*, which the shell prints on both outputs to end its response. On stdout, the exit code
+follows it. world/login/root_shell.py has the shell's side, and the other markers, such as SUDO_PROMPT.
+"""
 
 import os
 import re
@@ -196,11 +200,13 @@ class Session:
                 return ready
 
     def _cut(self, out: _Stream, err: _Stream, limit_seconds: float = _EXIT_TIMEOUT_SECONDS) -> Answer:
+        """Wait for ssh to exit, and return its exit code and the output so far as an incomplete answer."""
         late = wait_or_kill(self._process, limit_seconds)
         err.drain()
         return Answer(self._process.process.exit_code, bytes(out.kept), err.text(), late=late, cut=True)
 
     def _send(self, rest: bytes) -> bytes:
+        """Write as much as the pipe takes, and return what is left to write."""
         try:
             return rest[os.write(self._in, rest) :]
         except BrokenPipeError:  # ssh has ended; its output says why
@@ -256,13 +262,16 @@ class _Stream:
     after: bytes = b""
     """the rest of the mark's line"""
     marked: bool = False
+    """the mark has arrived, so the response is complete"""
     ended: bool = False
+    """the descriptor has reached end of file"""
 
     @property
     def full(self) -> bool:
         return len(self.kept) > LONGEST_ANSWER
 
     def read(self) -> None:
+        """Read one chunk. Once the mark's line is complete, remove it from `kept`, and set `after` and `marked`."""
         chunk = os.read(self.descriptor, _CHUNK)
         self.ended = not chunk
         searched = max(0, len(self.kept) - len(self.mark) - 8)

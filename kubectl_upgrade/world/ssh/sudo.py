@@ -22,10 +22,14 @@ class Sudo:
     """Remembers how sudo has answered on each node of a cluster."""
 
     def __init__(self, password: SudoPassword | None, *, probes: bool) -> None:
-        """With None, a node that demands a password is an error. `probes` is False if nodes use doas instead."""
+        """If `password` is None, none is ever sent, so a node that demands one is an error.
+
+        `probes`: test whether sudo prompts before using `sudo -n` (see `_probed`). It is False if nodes use doas.
+        """
         self._password = password
         self._probes = probes
         self._without_prompt: set[Machine] = set()
+        # for each node on which the password was tried or ruled out: whether it works there
         self._accepted: dict[Machine, bool] = {}
         self._first_attempt = defaultdict[Machine, asyncio.Lock](asyncio.Lock)
 
@@ -76,7 +80,10 @@ class Sudo:
     async def _try_once(
         self, password: SudoPassword, machine: Machine, doing: str, log_in: Callable[[bytes], Awaitable[Answer]]
     ) -> Answer | None:
-        """Find out whether the node accepts the password. Returns the answer if the login failed for another reason."""
+        """Try the password on a node unless its result is known, and record that in `_accepted`.
+
+        Returns None then, or the answer if the login failed for another reason, such as a lost connection.
+        """
         async with self._first_attempt[machine], password.turn(machine.name):
             if password.status is Status.MISSING:
                 raise password_missing(machine, doing)

@@ -9,7 +9,8 @@ from kubectl_upgrade.model.errors import StepError
 from kubectl_upgrade.world import BACKUP_SUMS
 from kubectl_upgrade.world.state.backup_directory import NodeBackup
 
-# It contains the cluster's UID, because many clusters have the same name. The copies of `apply` have no such file.
+# This file marks a backup's directory as one of `backups save`; the copies that `apply` makes do not have it. It
+# contains the cluster's UID, because many clusters have the same name.
 _MARK = ".on-demand"
 # an incomplete copy that was written to more recently may belong to a command that is still running
 _ABANDONED_SECONDS = 3600

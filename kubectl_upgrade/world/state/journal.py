@@ -23,7 +23,10 @@ _BATCH = 1000
 
 
 class JournalFile:
-    """Each line is `CRC32 SEQUENCE JSON`: the rest's checksum in eight hexadecimal digits, 1, 2, 3…, and an object."""
+    """A file with one line for each entry: `CRC32 SEQUENCE JSON`.
+
+    CRC32 is the checksum of the rest of the line in eight hexadecimal digits, and SEQUENCE counts the lines from 1.
+    """
 
     def __init__(self, path: Path) -> None:
         """Open or create the file. Move the first damaged line, and all lines after it, to a file beside it.
@@ -120,7 +123,7 @@ def _texts(path: Path) -> Iterator[bytes]:
 
 
 def _parsed(texts: Iterable[bytes]) -> list[Json]:
-    """Entries that are parsed together share the strings of their keys, which halves the memory of a large run."""
+    """Parse the entries in batches. Those of a batch share their keys' strings, which halves a large run's memory."""
     batches = batched(texts, _BATCH, strict=False)
     return [convert_entry(entry) for batch in batches for entry in json.loads(b"[%b]" % b",".join(batch))]
 
