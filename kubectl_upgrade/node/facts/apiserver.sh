@@ -1,4 +1,5 @@
 # The API server on this node, queried at its own address with the kubelet's credentials.
+# Prints `readyz STATUS TEXT`, where the status is 0 if there was no response, and then `version v1.N.P` if the server reports it.
 
 include common kubeconfig local-apiserver
 
@@ -6,6 +7,7 @@ server=$(local_apiserver) || exit 1
 # this fact is polled, so both requests share one curl and one connection
 responses=$(curl_as /etc/kubernetes/kubelet.conf --user-agent upgrade-cp --connect-timeout "$((3 * SLOWNESS))" \
     --max-time "$((8 * SLOWNESS))" --fail-early --write-out '\nhttp-status=%{http_code}\n' "$server/readyz" "$server/version")
+# `responses` has each body, followed by a line `http-status=CODE`. `answer` starts at the first code, that of /readyz.
 answer=${responses#*http-status=}
 case $answer in
     000*) code=0 ;;

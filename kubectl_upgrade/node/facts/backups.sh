@@ -10,12 +10,12 @@ backups=/var/backups/upgrade-cp
 max_opened=100
 max_listed=1000
 
-# saved_manifest COMPONENT
+# saved_manifest COMPONENT: print its manifest from the backup in `directory`.
 saved_manifest() {
     tar --extract --to-stdout --file "$directory/kubernetes.tar" "${manifests#/}/$1.yaml" 2>/dev/null
 }
 
-# saved_image COMPONENT
+# saved_image COMPONENT: print the image in that manifest.
 saved_image() {
     saved_manifest "$1" | manifest_image "$1" - | tr -d ' ' | cut -c 1-300
 }

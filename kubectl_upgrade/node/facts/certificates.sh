@@ -1,4 +1,8 @@
 # The certificates of kubeadm and of the kubelet on this node: the first one in each file, as DER in base64. No key is printed.
+#   authority NAME yes|no BASE64   a CA, and whether its private key is on this node
+#   certificate NAME CA BASE64     CA is the name of the CA with which kubeadm renews it, or `-` for the kubelet's
+#   kubelet-serving BASE64         the kubelet's serving certificate, unless the kubelet requests it from the cluster
+#   now SECONDS                    the node's clock
 
 include static-pod kubeconfig kubelet-config pem common
 

@@ -2,6 +2,7 @@
 # files are skipped, because an upgrade keeps them. With a version of containerd as the argument, also containerd's unit, if
 # installing that version would replace it.
 # Time limit: 120 s.
+# Prints `changed PATH` for each, and then `compared FAMILY`, which is apt, dnf, zypper or none.
 
 include common containerd-service package-family package-owner
 
@@ -21,7 +22,7 @@ is_untouched() {
         ! printf '%s\n' "$times" | grep -Evxq '[0-9]+\.0+'
 }
 
-# verify_debs PACKAGE…
+# verify_debs PACKAGE…: print the output of `dpkg --verify` for those packages whose files may have been written to.
 verify_debs() {
     local package
     for package; do
@@ -29,7 +30,9 @@ verify_debs() {
     done
 }
 
-# verify_containerd_unit VERSION: if the package has another version than the daemon, its files are not expected to match.
+# verify_containerd_unit VERSION: print the package manager's verification line for containerd.service, if it was modified. Prints
+# nothing if VERSION is already running, or if the package has another version than the daemon: then its files are not expected to
+# match.
 verify_containerd_unit() {
     local package
     find_containerd && package=$(package_owner "$daemon_binary") || return 0
@@ -51,7 +54,8 @@ case $family in
 esac
 unit=
 [ -z "${1-}" ] || unit=$(verify_containerd_unit "$1" 2>/dev/null </dev/null)
-# both write `..5......   /usr/bin/kubelet`, with a letter before the path for configuration and documents
+# dpkg and rpm both print `..5......   /usr/bin/kubelet`, where the 5 means that the checksum differs. Configuration files and
+# documents have a letter before the path, so awk skips them.
 printf '%s\n' "$found" "$unit" | awk '$1 ~ /^..5/ && $2 ~ "^/" { print $2 }' | while read -r file; do
     case $file in
         # systemd prefers a file of the same name in /etc, which no package overwrites

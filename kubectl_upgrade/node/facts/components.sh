@@ -3,7 +3,7 @@
 
 include common kubelet-pods static-pod
 
-# health COMPONENT DEFAULT_PORT
+# health COMPONENT DEFAULT_PORT: print the component's answer to /readyz, or to /healthz if it does not serve that, or the error.
 health() {
     local port url message
     if [ ! -e "$manifests/$1.yaml" ]; then

@@ -1,5 +1,7 @@
 # Does this control plane have what kubeadm-config names? Arguments are etcd-data=DIRECTORY, needs=PATH for each path without
 # which a component does not start, and endpoint=HOST:PORT, which is probed if admin.conf names another endpoint.
+# Prints `etcd-data DIRECTORY` if etcd uses another one, `missing PATH`, `endpoint ANSWER` with the result of /readyz, and finally
+# `asked COUNT` with the number of arguments.
 
 include static-pod endpoint
 

@@ -7,6 +7,11 @@ run_ctr() {
     timeout "$((5 * SLOWNESS))" ctr --address "$cri_socket" --namespace k8s.io "$@" 2>/dev/null </dev/null
 }
 
+# Print what containerd 1.x uses on this node that containerd 2 has removed:
+#   removed PROBLEM<tab>FIX   a setting
+#   v1alpha2 DATE             a client last used that version of the CRI on this day
+#   schema1 IMAGE             a container uses an image that was converted from Docker Schema 1
+#   unread WHAT               this could not be checked
 removed_features() {
     local used images
     if read_settings "$daemon/exe" old; then
@@ -35,6 +40,7 @@ images_with_linked_users() {
     done | sort -u
 }
 
+# Print the revisions of `package` in the node's cached package lists.
 listed_revisions() {
     case $family in
         apt) apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= madison "$package" | tr -d ' ' | cut -d '|' -f 2 ;;
@@ -47,7 +53,7 @@ listed_revisions() {
     esac 2>/dev/null </dev/null
 }
 
-# tarball_checksum VERSION
+# tarball_checksum VERSION: print `checksum sha256:DIGEST` from the file beside that release's tarball, or `download-error WHY`.
 tarball_checksum() {
     local url answer
     if ! url=$(tarball_url "$1"); then

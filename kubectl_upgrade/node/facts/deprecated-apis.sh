@@ -1,6 +1,8 @@
 #!/bin/sh
 # From the metrics of this node's API server: the deprecated APIs that were requested since it started (`api`), the alpha and beta
 # APIs that were (`requested`), and the built-in resources that have objects (`stored`). Each line has the labels of one series.
+# For example, `apiserver_requested_deprecated_apis{LABELS} 1` becomes `api LABELS`. Series with the value 0 are dropped. The line
+# `code STATUS` has the HTTP status; `ended CODE`, curl's exit code, is only used within this script.
 
 include local-apiserver
 

@@ -1,4 +1,5 @@
 # Which API server this node's kubelet uses, and whether the cluster's endpoint is ready when queried from this node.
+# The line `own yes` means that the endpoint's address is currently one of this node's own.
 
 include common endpoint virtual-ip
 

@@ -6,7 +6,7 @@ section() {
     printf '## %s\n' "$1"
 }
 
-# A command that is missing or fails is noted in its section, and does not affect the others.
+# try COMMAND…: run it with a time limit. If it is missing or fails, note that in its section, and continue.
 try() {
     with_timeout 5 "$@" </dev/null 2>&1 || echo "($1 exited $?)"
 }

@@ -3,7 +3,8 @@
 
 include common
 
-# POD_UID SCOPE of each container that has the device, if systemd manages its cgroup
+# Print `POD_UID SCOPE` for each container that has the device, if systemd manages its cgroup. The cgroup's path ends with
+# `-podUID.slice/NAME.scope`, where the UID has underscores instead of hyphens.
 containers_with_gpu() {
     local device
     for device in /proc/[0-9]*/root/dev/nvidiactl; do

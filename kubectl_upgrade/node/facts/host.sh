@@ -2,11 +2,12 @@
 
 include common
 
+# os_release KEY: print its value in /etc/os-release without quotes, or `unknown`.
 os_release() {
     sed -n "s/^$1=[\"']\{0,1\}\([^\"']*\).*/\1/p" /etc/os-release | head -n 1 | grep . || echo unknown
 }
 
-# What determines how the node can move to cgroup v2.
+# Print `cgroup v1`, and what determines how the node can move to cgroup v2: its kernel, systemd, boot arguments and boot tools.
 cgroup_v1() {
     local tool
     echo "cgroup v1"

@@ -1,18 +1,21 @@
 # For each IMAGE (registry.k8s.io/etcd:3.5.32-0), concurrently: whether the container runtime has it, or else whether the registry
 # that the runtime would pull from has it. Nothing is pulled.
 # Time limit: 45 s.
+# Prints `here IMAGE`, `offered IMAGE`, or `STATE IMAGE WHY`. STATE is `absent`, `unknown`, `guarded` if the registry wants
+# credentials that the runtime may have, or `unauthorized` if the runtime is known to have none.
 
 include common container-runtime containerd-settings registry registry-logins
 
 answer_seconds=4
 
-# fits TEXT PATTERN: the length is checked separately, because grep is slow with counted repetitions.
+# fits TEXT PATTERN: does the pattern match the whole text, of at most 256 characters? The length is checked separately, because
+# grep is slow with counted repetitions.
 fits() {
     case $1 in *[!A-Za-z0-9._:/-]*) return 1 ;; esac
     [ "${#1}" -le 256 ] && printf '%s' "$1" | grep -Exq -e "$2"
 }
 
-# is_among IMAGE FULL_NAMES
+# is_among IMAGE FULL_NAMES: is the image's full name in this list of words?
 is_among() {
     local name wanted
     wanted=$(full_image_name "$1")
@@ -32,7 +35,8 @@ present_images() {
     fi
 }
 
-# Print one line with a single write, because the lookups run concurrently.
+# find_image IMAGE: print its line, with a single write, because the lookups run concurrently. `present` lists the images that are
+# on this node, and `public` those that the registry is already known to offer.
 find_image() {
     if is_among "$1" "$present"; then
         echo "here $1"

@@ -1,5 +1,7 @@
-# kubeadm's config.yaml on this node, and what the installed kubeadm would write there now. `instead` is the file that the kubelet
-# reads, if that is another one. `patch` lists the patches that are newer than config.yaml.
+# The kubelet's config.yaml that kubeadm has written on this node (`config`), and what the installed kubeadm would write there now
+# (`rendered`), both in base64. `instead` is the content of the file that the kubelet reads, if that is another one. `changed` is
+# the modification time of the file that it reads, and `patch` lists the patches that are newer.
+# `runtime` is the endpoint of the container runtime.
 
 include common container-runtime kubelet-args kubelet-config kubelet-files node-binaries render-kubelet
 

@@ -52,8 +52,9 @@ query_repository() {
     printf '%s\n' "$packages" | sed 's/^/listed /'
 }
 
-# inspect_key v1.N: each of several sources may have its own keyring. One that can be refreshed is reported rather than one that
-# cannot, because the plan then includes the step that refreshes them all.
+# inspect_key v1.N: with apt, set `key_lines` to the lines about the signing key of that minor's source. Each of several sources
+# may have its own keyring, but only one is reported. One that can be refreshed takes precedence, because the plan then includes
+# the step that refreshes them all.
 inspect_key() {
     [ "$family" = apt ] && [ -z "$unresponsive" ] || return 0
     if compare_keys "$1" && { [ -n "$refreshed_keyring" ] || [ -z "$key_refreshable" ]; }; then

@@ -4,6 +4,7 @@
 include package-family node-binaries binary-facts binary-paths common rpm-repository
 
 # Print `pin FILE PATTERN` for each of apt's pins that prefers some versions of kubeadm or the kubelet. apt-cache prints neither.
+# It looks for records of `Package: NAMES`, `Pin: version PATTERN` and a `Pin-Priority:` above apt's default of 500.
 print_pins() {
     local file pattern names
     for file in /etc/apt/preferences /etc/apt/preferences.d/*; do

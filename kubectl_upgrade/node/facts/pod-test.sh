@@ -1,4 +1,5 @@
-# What the client needs to create a test pod for this worker: its image, and the baseline of the run that holds the fence.
+# What the client needs to create a test pod for this worker: its image, and the lines of `pod-baseline` that the current run has
+# saved for comparison. The file `fence`, the lock of a run on this node, starts with that run's ID.
 
 include common container-runtime sandbox-image
 

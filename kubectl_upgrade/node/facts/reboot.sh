@@ -11,11 +11,14 @@ runtime_unit() {
     esac
 }
 
-# The kubelet cannot create pods without the file that its resolvConf names.
+# Print systemd-resolved.service if the kubelet's resolvConf is one of its files. The kubelet cannot create pods without that
+# file.
 resolver_unit() {
     case $(kubelet_setting resolvConf resolv-conf) in /run/systemd/resolve/*) echo systemd-resolved.service ;; esac
 }
 
+# show_units UNIT…: print the properties that decide whether each starts at boot, as `unit KEY=VALUE`. A line with only `unit `
+# precedes each unit.
 show_units() {
     echo "unit "
     timeout "$((10 * SLOWNESS))" systemctl show --property=Id,Where,UnitFileState,SourcePath,WantedBy,RequiredBy,TriggeredBy \
@@ -26,7 +29,8 @@ find_mount() {
     findmnt --noheadings --first-only --mountpoint "$@"
 }
 
-# fstab_entry MOUNT: print `auto`, `noauto`, `other-disk` or `none`.
+# fstab_entry MOUNT: print what /etc/fstab says about this mount point: `auto` if the next boot mounts it, `noauto` if it does
+# not, `other-disk` if it names another device than the one that is mounted now, or `none` if there is no entry.
 fstab_entry() {
     local tag mounted
     tag=$(find_mount "$1" --fstab --output SOURCE | sed -En 's/^((PART)?(UUID|LABEL))=.*/\1/p; s,^/dev/.*,UUID,p')
@@ -38,7 +42,8 @@ fstab_entry() {
     fi
 }
 
-# mount FSTAB_ENTRY MOUNT, and its unit
+# Print `mount FSTAB_ENTRY MOUNT` and the lines of its unit for each file system, except /, that holds data of etcd, the kubelet
+# or the container runtime. FSTAB_ENTRY is the output of fstab_entry.
 mounts() {
     local directory mount
     for directory in /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/containers /var/lib/docker "$(image_directory)"; do
@@ -49,8 +54,9 @@ mounts() {
     done
 }
 
-# missing-source SOURCE for MOUNT | not-mounted MOUNT: a disk in /etc/fstab without which the next boot ends in emergency mode.
-# systemd's generator decides which lines those are. It gets a directory of its own, so this changes no unit.
+# Check the disks in /etc/fstab without which the next boot ends in emergency mode. Prints `missing-source SOURCE for MOUNT` if
+# the device does not exist, or `not-mounted MOUNT` if it is not mounted now. systemd's generator decides which lines those are.
+# It gets a directory of its own, so this changes no unit.
 required_mounts() {
     local units unit source mount
     units=$(mktemp -d "${PROBE_CACHE:-/run}/upgrade-cp-fstab.XXXXXX") || return
@@ -85,7 +91,7 @@ apt_setting() {
     apt-config dump --format '%v%n' "$1" 2>/dev/null </dev/null | head -n 1
 }
 
-# rebooter NAME: a service that reboots this node by itself
+# Print `rebooter NAME` for each service that reboots this node by itself.
 rebooters() {
     grep -hxsE 'kured|update-agent|locksmithd|rebootmgrd' /proc/[0-9]*/comm | sort -u | sed 's/^/rebooter /'
     if command -v unattended-upgrade >/dev/null; then

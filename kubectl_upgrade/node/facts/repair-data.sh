@@ -5,7 +5,7 @@
 
 include repair-member image-files common etcd-member static-pod time-limits
 
-# A fact is not a file, so it repeats its own command line.
+# Restart in new network and mount namespaces. A fact is passed to `sh -c` and has no file, so it runs its own command line again.
 if [ -z "${UPGRADE_CP_STAGE-}" ]; then
     UPGRADE_CP_STAGE=unshared xargs -0 -a "/proc/$$/cmdline" unshare --net --mount --propagation slave
     exit
@@ -28,7 +28,8 @@ file_times() {
     stat -L -c '%n %s %y' "$member_dir/snap/db" "$member_dir"/wal/*.wal
 }
 
-# A copy that was made while etcd wrote to the files could look damaged.
+# Copy the member's data to $work/copy. Returns 1 and sets `error` if that fails, or if etcd wrote to the files meanwhile, because
+# such a copy could look damaged.
 copy_unchanged() {
     local before
     before=$(file_times)
@@ -37,14 +38,16 @@ copy_unchanged() {
     [ "$before" = "$(file_times)" ]
 }
 
-# Without quorum, etcd serves no clients. It serves its peers and its metrics once it has read every key and its write-ahead log.
+# Has etcd exited, or is its count of applied proposals the same as in the previous call, which saved it in `applied`? Without
+# quorum, etcd serves no clients. It serves its peers and its metrics once it has read every key and its write-ahead log.
 has_applied_log_or_exited() {
     local before="$applied"
     [ -e "/proc/$pid/exe" ] || return 0
     applied=$(query_member "$metrics/metrics" | grep '^etcd_server_proposals_applied_total ') && [ "$applied" = "$before" ]
 }
 
-# opens DIRECTORY: start etcd there. If it exits, set `code` and return 1.
+# opens DIRECTORY: start etcd with this data directory, and wait until it has read the data. If it exits instead, set `code` to
+# its exit code and return 1.
 opens() {
     local applied=''
     "$binary" --data-dir "$1" --unsafe-no-fsync --quota-backend-bytes -1 --listen-peer-urls "$peer" --listen-metrics-urls "$metrics" \

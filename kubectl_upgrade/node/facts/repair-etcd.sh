@@ -2,13 +2,15 @@
 
 include common etcd-member repair-database repair-member static-pod
 
-# Like member_is_empty, but from the file, so that it needs neither a running member nor the API server's manifest.
+# Does the database file lack both of two keys that every kubeadm cluster has? Unlike member_is_empty, this needs neither a
+# running member nor the API server's manifest.
 database_is_empty() {
     timeout "$((10 * SLOWNESS))" grep -qaF -e /configmaps/kube-system/kubeadm-config \
         -e /clusterrolebindings/kubeadm:kubelet-bootstrap "$member_dir/snap/db"
     [ "$?" = 1 ]
 }
 
+# Print `backup-revision REVISION NAME` for the etcd snapshots of the three newest backups.
 print_backup_revisions() {
     local directory revision
     find /var/backups/upgrade-cp -maxdepth 2 -name etcd.db -printf '%T@ %h\n' 2>/dev/null |

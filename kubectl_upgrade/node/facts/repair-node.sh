@@ -3,7 +3,7 @@
 
 include repair-member local-apiserver common component-processes etcd-member exchange-undo kubeconfig static-pod time-limits
 
-# print_free PURPOSE DIRECTORY
+# print_free PURPOSE DIRECTORY: print `free PURPOSE KIB DIRECTORY`, for the nearest parent if the directory does not exist.
 print_free() {
     local directory="$2"
     while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
@@ -56,7 +56,9 @@ fi
 echo "readyz $(printf '%s\n' "$answer" | grep -v '^\[+\]' | one_line 300)"
 [ "$code" = 200 ] || exit 0
 call_api admin.conf --header 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io' "$server/api/v1/nodes?includeObject=None" || exit 0
-# The cells are name, status, roles, age, version and InternalIP. A fact's output is limited, so Ready workers come last.
+# Print `node NAME ROLE ADDRESS` and `not-ready NAME`. The cells are name, status, roles, age, version and InternalIP, so split at
+# quotes, $4 is the name, $6 the status, $8 the roles and $14 the address. A fact's output is limited, so a leading sort key puts
+# control planes first and Ready workers last.
 printf '%s' "$answer" | grep -o '"cells":\[[^]]*' | awk -F '"' '{
     role = $8 ~ /(^|,)control-plane(,|$)/ ? "control-plane" : "worker"
     print (role == "worker") + (role == "worker" && $6 ~ /^Ready/), "node", $4, role, $14

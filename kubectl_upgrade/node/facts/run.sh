@@ -1,5 +1,7 @@
 # This tool's state on the node: the fence, the records of its units, the manifests that it has written, the packages that it
 # has restored, and whether it has yet to keep or revert a replacement of the node's components.
+# The fence is the file with which a run locks this node. A unit is the systemd unit of one action, and is printed as `unit NAME
+# STATE EXIT_CODE STARTED ACTION`, with `-` as the exit code unless it has exited.
 
 include unit-state
 

@@ -10,7 +10,7 @@ case $1 in */*) die "invalid backup name: $1" ;; esac
 saved=/var/backups/upgrade-cp/$1/kubernetes.tar
 [ -e "$saved" ] || exit 0
 
-# saved_object KIND/NAME
+# saved_object KIND/NAME: print that object of kube-system in base64, or nothing. The backup has lines of `API_PATH JSON`.
 saved_object() {
     tar --extract --to-stdout --file "$saved" ./var/lib/kubelet/upgrade-cp-objects 2>/dev/null |
         sed -n "s|^[^ ]*/namespaces/kube-system/$1 ||p" | head -c "$max_bytes" | base64 -w 0

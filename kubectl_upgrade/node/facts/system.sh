@@ -3,14 +3,16 @@
 
 include common exchange-undo file-access file-locks free-space image-files kube-proxy node-binaries write-sizes
 
-# age_of PID: print it in seconds. There are always 100 ticks per second.
+# age_of PID: print the age of the process in seconds. `now` and its start are in ticks since the boot, of which there are always
+# 100 per second.
 age_of() {
     local started
     started=$(process_start "$1")
     [ -n "$started" ] && echo "$(((now - started) / 100))"
 }
 
-# missing BINARY. The checks required-binaries and trial-possible know which nodes need which.
+# Print `missing BINARY` for each one that is not installed. The checks required-binaries and trial-possible know which nodes need
+# which.
 missing_binaries() {
     local binary
     for binary in awk cmp cpio ctr curl fallocate find findmnt flock grep gzip ip mkfs.ext4 mount nsenter pgrep rpm2cpio sed ss \
@@ -19,21 +21,22 @@ missing_binaries() {
     done
 }
 
-# noexec MOUNT, if new binaries cannot be tested in this tool's directory. The last of stacked mounts is the one in effect.
+# Print `noexec MOUNT` if this tool's directory is mounted with noexec, so that new binaries cannot be tested there. The last of
+# stacked mounts is the one in effect.
 noexec_mount() {
     find_existing /var/lib/upgrade-cp
     findmnt --noheadings --raw --output TARGET,OPTIONS --target "$existing" 2>/dev/null </dev/null |
         sed -En '$s/^([^ ]*) (.*,)?noexec(,.*)?$/noexec \1/p'
 }
 
-# subordinate-ids FIRST COUNT: the IDs that the kubelet may give to pods with hostUsers: false
+# Print `subordinate-ids FIRST COUNT`: the IDs that the kubelet may give to pods with `hostUsers: false`.
 subordinate_ids() {
     command -v getsubids >/dev/null && id kubelet >/dev/null 2>&1 || return 0
     timeout "$((5 * SLOWNESS))" getsubids kubelet </dev/null 2>/dev/null |
         sed -n 's/^0: [^ ]* \([0-9]*\) \([0-9]*\)$/subordinate-ids \1 \2/p'
 }
 
-# failed UNIT; kubelet-seconds AGE, if the kubelet is running
+# Print `failed UNIT` for each of these units that has failed, and `kubelet-seconds AGE` if the kubelet is running.
 units() {
     local age
     timeout "$((10 * SLOWNESS))" systemctl list-units --state=failed --plain --no-legend kubelet.service containerd.service crio.service \
@@ -44,7 +47,8 @@ units() {
     fi
 }
 
-# lock FILE PID SECONDS PROGRAM, for each lock of a package manager that a process holds
+# Print `lock FILE PID SECONDS PROGRAM` for each lock of a package manager that a process holds. SECONDS is the age of that
+# process.
 locks() {
     local file holder
     # dnf and zypper write the holder's pid to a file
@@ -64,7 +68,8 @@ print_lock() {
     read -r program 2>/dev/null <"/proc/$1/comm" && age=$(age_of "$1") && echo "lock $2 $1 $age $program"
 }
 
-# dpkg yes or no; broken PACKAGE STATE. Pending triggers do not count: the next transaction runs them.
+# Print `dpkg yes` or `dpkg no`, for whether it is installed, and `broken PACKAGE STATE` for each half-installed package. Pending
+# triggers do not count: the next transaction runs them.
 packages() {
     local journal
     # an interrupted rpm transaction leaves both versions installed
@@ -87,7 +92,7 @@ packages() {
     done
 }
 
-# kept RUN [holds]: a run's directory; `holds` if the run has not restored the package holds
+# Print `kept RUN [holds]` for each run that has a directory on this node, with `holds` if it has not restored the package holds.
 kept() {
     local directory holds
     for directory in /var/lib/upgrade-cp/keep-*/; do

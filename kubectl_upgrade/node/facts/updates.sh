@@ -4,7 +4,7 @@
 
 include apt-updates common rpm-updates updates
 
-# with a cache, only the first call takes seconds
+# run_apt apt-get|apt-cache ARGUMENT…: run it with a cache file in `scratch`, so that only the first call takes seconds.
 run_apt() {
     local program="$1"
     shift

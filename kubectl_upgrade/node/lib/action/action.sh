@@ -1,4 +1,6 @@
 # Output, errors and argument checks of actions, which all source this file first.
+# An action is a script that carries out one step on a node. UPGRADE_CP_KEEP is the run's directory on this node, keep-RUN_ID,
+# where actions keep their state between attempts.
 
 umask 022
 export HOME=/root
@@ -20,7 +22,8 @@ fail() {
     exit 1
 }
 
-# fail_with_code CODE WHAT WHAT_TO_DO: like fail. If this exit code means a timeout, there is no error to correct.
+# fail_with_code CODE WHAT WHAT_TO_DO: like fail, after a command has exited with CODE. If that is 124, a timeout, there is no
+# error to correct, so advice about the node's load replaces WHAT_TO_DO.
 fail_with_code() {
     [ "$1" != 124 ] || fail "$2" "check the load on this node, and what the output says that it was waiting for; then apply again"
     fail "$2" "$3"
@@ -46,7 +49,7 @@ short_run_id=$(printf '%.8s' "${UPGRADE_CP_KEEP##*/keep-}")
 # shellcheck disable=SC2034 # actions use it
 backups=/var/backups/upgrade-cp
 
-# Does this action belong to a repair? Its run ID has a fixed suffix (model/names.py).
+# Does this action belong to a repair? Its run ID ends with "repair" in hexadecimal (model/names.py).
 in_repair() {
     case $UPGRADE_CP_KEEP in *726570616972) ;; *) return 1 ;; esac
 }
@@ -61,7 +64,7 @@ in_prepare() {
     case $UPGRADE_CP_KEEP in */keep-00000000000000000000000000000000) ;; *) return 1 ;; esac
 }
 
-# The start of advice to plan again. `prepare` leaves no run to abort.
+# `abort_first` goes before advice to plan again. It is empty in `prepare`, which leaves no run to abort.
 # shellcheck disable=SC2034 # actions use it
 if in_prepare; then abort_first=''; else abort_first="run 'kubectl upgrade-cp abort' and "; fi
 

@@ -6,7 +6,7 @@ fail_to_write() {
     fail "cannot write $1" "$fix_disk_space"
 }
 
-# make_empty_directory PATH: its previous content is deleted.
+# make_empty_directory PATH: create the directory, and delete any previous content.
 make_empty_directory() {
     { rm -rf "$1" && mkdir -p "$1"; } || fail_to_write "$1"
 }

@@ -5,7 +5,7 @@ uploads=$UPGRADE_CP_KEEP/uploads
 # `SHA256 BYTES PATH USE` for each file. helper.sh accepts only these, and deletes the list of `prepare` before a run starts.
 upload_list=$UPGRADE_CP_KEEP/upload-list
 
-# Do they take the place of this node's repository?
+# Does this run use uploaded files instead of the node's own repositories?
 uses_uploads() {
     [ -e "$upload_list" ]
 }

@@ -1,8 +1,12 @@
-# Check that the configuration means the same to the new containerd as to the running one. These functions read the settings `old` and
-# `new` (containerd-config.sh), and print `PROBLEM<tab>FIX` for each difference.
+# Check that the configuration means the same to the new containerd as to the running one.
+# The input is $scratch/old and $scratch/new, the settings of the two versions as read_settings (containerd-config.sh) has written
+# them: lines of `KEY<tab>VALUE`, such as `cri.snapshotter<tab>overlayfs`. A check prints `PROBLEM<tab>FIX` for each difference.
+# `daemon_version` and `daemon_config` are the version and the configuration file of the running containerd.
 
 include containerd-config containerd-settings
 
+# Report each important setting whose value differs. Only the keys that match one of two patterns are compared: those in `public`
+# are shown with their values, and those in `secret` only by name, because their values may be credentials.
 changed_settings() {
     awk -F '\t' '
         function shown(value) { return value == "" ? "unset" : value }
@@ -27,6 +31,7 @@ changed_settings() {
 }
 
 # _used_hosts_directories NAME VERSION: print the directories that this version reads, and that have settings of registries.
+# NAME is `old` or `new`.
 _used_hosts_directories() {
     local directory
     effective_hosts_directories "$2" <"$scratch/$1" | while IFS= read -r directory; do
@@ -34,7 +39,7 @@ _used_hosts_directories() {
     done | one_line
 }
 
-# changed_hosts_directories NEW_VERSION
+# changed_hosts_directories NEW_VERSION: report it if the new version would read its hosts.toml files from other directories.
 changed_hosts_directories() {
     local old new
     old=$(_used_hosts_directories old "$daemon_version")
@@ -44,7 +49,8 @@ changed_hosts_directories() {
         "set registry.config_path to a single directory, without a colon, that has the hosts.toml files to use"
 }
 
-# changed_cgroup_driver OLD NEW. In containerd 1.x, a handler loses its default runtime_type as soon as the file sets one of its options.
+# changed_cgroup_driver OLD NEW: report it if these two cgroup drivers (systemd or cgroupfs) differ. The fix also sets
+# runtime_type, because in containerd 1.x a handler loses its default runtime_type as soon as the file sets one of its options.
 changed_cgroup_driver() {
     local value=false handler
     handler=runtimes.$(setting old cri.default_runtime_name)
@@ -54,7 +60,8 @@ changed_cgroup_driver() {
             "set SystemdCgroup = $value in $handler.options, runtime_type = \"$(setting new "cri.$handler.runtime_type")\" in $handler, and cgroupDriver: $1 for the kubelet"
 }
 
-# Without a `version` line, a fix in the usual sections has no effect. A file that uses the old name plugins.cri is read correctly.
+# Report a configuration file in format 1, the default without a `version` line, because a fix in the usual sections would have no
+# effect there. A file that uses the old section name plugins.cri is read correctly, and is not reported.
 missing_format() {
     if [ "$(config_format "$daemon_config")" = 1 ]; then
         grep -Eqs '^[[:space:]]*\[plugins\."?cri"?[].]' "$daemon_config" ||
@@ -63,7 +70,8 @@ missing_format() {
     fi
 }
 
-# Print the names of the settings that have a value, and that the new version ignores.
+# Print, in one line, the names of the settings that have a value, and that the new version ignores. It logs each of them with
+# `Ignoring unknown key` and `key="TABLE TABLE NAME"`, of which only the last word is used.
 ignored_settings() {
     local key
     sed -En '/Ignoring unknown key/s/.* key=("([^"]*)"|([^ ]*)).*/\2\3/p' "$scratch/new.log" | sed 's/.* //' | sort -u |

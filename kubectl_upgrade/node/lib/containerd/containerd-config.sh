@@ -1,4 +1,6 @@
 # The settings of a containerd binary, as flatten_settings prints them. Values include passwords, so they stay in `scratch`.
+# NAME is a file in that directory, usually `old` for the running containerd and `new` for the one to install. It has lines of
+# `KEY<tab>VALUE`, such as `cri.snapshotter<tab>overlayfs`. find_containerd sets `daemon_config`, the path of config.toml.
 
 include common containerd-service containerd-settings probe-cache
 
@@ -9,7 +11,8 @@ read_settings() {
     flatten_settings "$(containerd_version "$1")" <"$scratch/$2.toml" >"$scratch/$2"
 }
 
-# _dump_config BINARY: with the default binary and file, this is the same dump as that of containerd_settings.
+# _dump_config BINARY: print the effective configuration as that binary reads it. With the default binary and file, this is the
+# same dump as that of containerd_settings, so the two share a cache entry.
 _dump_config() {
     if [ "$daemon_config" = /etc/containerd/config.toml ] && [ "$1" -ef "$(command -v containerd)" ]; then
         cached containerd-config run_go 20 "$1" --config "$daemon_config" config dump

@@ -6,7 +6,7 @@ include exchange exchange-undo suspension
 
 guard=/var/lib/upgrade-cp/containerd
 
-# From now on, systemd restores the saved files if this action is killed or the node loses power.
+# Install a systemd unit that restores the saved files if this action is killed or the node loses power from now on.
 start_guard() {
     begin_suspension containerd _resume_containerd early
 }
@@ -41,7 +41,8 @@ restore_and_remove_guard() {
     _restore_containerd && end_suspension containerd
 }
 
-# _resume_containerd [early]: what systemd does in place of the action. At boot, containerd has yet to start, and so needs no restart.
+# _resume_containerd [early]: restore the saved files; the unit of start_guard calls this if the action has died. It passes
+# `early` at boot, when containerd has yet to start, and so needs no restart.
 _resume_containerd() {
     if [ -z "${1-}" ]; then
         _restore_containerd

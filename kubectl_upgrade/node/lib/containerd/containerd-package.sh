@@ -1,4 +1,6 @@
 # containerd as a package of apt, dnf or zypper, from the node's own repositories.
+# Call begin_containerd_action first, which sets `package` to the name of containerd's package and `version` to the wanted
+# version. `release` is the directory for this download, and `archive` the path of the downloaded .deb or .rpm.
 
 include containerd-release containerd-service packages rpm-versions system-packages updates
 
@@ -13,6 +15,7 @@ use_package_manager() {
     allow_downgrades
 }
 
+# Download the index of the node's repositories to the sandbox. With apt, repositories that fail are skipped.
 _refresh_index() {
     if [ "$family" != apt ]; then
         refresh_lists all

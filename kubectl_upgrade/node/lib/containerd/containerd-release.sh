@@ -1,4 +1,6 @@
-# What the actions that change containerd share: their start, and the release that fetch-containerd has downloaded.
+# Shared code of the actions that change containerd: their first steps, and the release that fetch-containerd has downloaded.
+# downloaded. Variables whose names start with `daemon` describe the running containerd; find_containerd (containerd-service.sh)
+# sets them.
 
 include containerd-config containerd-service containerd-settings cri kubelet-config package-owner
 
@@ -6,7 +8,9 @@ release=$UPGRADE_CP_KEEP/containerd
 # the new binaries and unit, laid out like /
 new_files=$release/files
 
-# begin_containerd_action VERSION: set `version`, and `package`, which is empty for a tarball. Exits if there is nothing to do.
+# begin_containerd_action VERSION: find the running containerd, and set `version` to VERSION and `package` to the package that
+# owns its binary, which is empty if it came from a tarball. Exits with 0 if the runtime is not containerd, or already has this
+# version.
 begin_containerd_action() {
     check_argument VERSION "$1" "(1\\.[67]|2\\.$number)\\.$number"
     version=$1
@@ -28,13 +32,15 @@ begin_containerd_action() {
     fi
 }
 
-# Is the download complete and undamaged? Sets `archive` and `archive_digest`.
+# Is the download complete and undamaged? Sets `archive` to its path and `archive_digest` to its SHA-256, both from the line
+# `DIGEST FILE` in $release/fetched-VERSION.
 is_fetched() {
     read -r archive_digest archive 2>/dev/null <"$release/fetched-$version" && archive=$release/$archive &&
         echo "$archive_digest  $archive" | sha256sum --check --status 2>/dev/null
 }
 
-# Fill `new_files`. Each action does so again, because these files are not flushed to disk.
+# Unpack the download into the directory `new_files`, and check that its containerd runs. Of a package, only the binaries and the
+# unit are kept. Each action unpacks it again, because these files are not flushed to disk.
 unpack_release() {
     is_fetched || fail "containerd $version was not downloaded, or the download is damaged" "run abort, then apply again"
     make_empty_directory "$new_files"
@@ -50,7 +56,8 @@ unpack_release() {
             "use a build for this operating system; the tarballs named containerd-static need no particular libc"
 }
 
-# An older containerd rejects a file in a later format, or silently ignores its settings.
+# In a downgrade, fail if a configuration file has a later format than the target version knows. An older containerd rejects such
+# a file, or silently ignores its settings.
 _require_known_formats() {
     local newest file format fix
     is_older "$version" "$daemon_version" || return 0
@@ -68,7 +75,8 @@ _require_known_formats() {
     done
 }
 
-# Read the settings `old` and `new`.
+# Write the settings of the running containerd to $scratch/old, and those of the new one to $scratch/new. Fails if either rejects
+# the configuration.
 read_both_settings() {
     read_settings "$daemon/exe" old ||
         fail "the running containerd rejects $daemon_config: $(startup_error <"$scratch/old.log")" "correct that file, then apply again"
@@ -78,7 +86,9 @@ read_both_settings() {
             "correct that file and those that it imports; every version reads the format \`version = 2\`"
 }
 
-# Read containerd's log, and print why it or its CRI plugin did not start. Other lines may contain the configuration.
+# Read containerd's log from stdin, and print why it or its CRI plugin did not start: the `error="…"` of a fatal line or of a
+# failure to load that plugin, or a plain line such as `containerd: …`. Other lines are never printed, because they may contain
+# the configuration. \134 is the backslash.
 startup_error() {
     sed -En '/failed to load plugin.*io\.containerd\.(cri\.v1|grpc\.v1\.cri)|level=fatal/s/.* error="(([^"\\]|\\.)*)".*/\1/p
         /^(containerd|mount|unshare|env): /p' | head -n 1 | tr -d '\134' | cut -c 1-400

@@ -24,7 +24,8 @@ find_containerd() {
     [ -n "$daemon_version" ]
 }
 
-# tarball_url VERSION: print where this node downloads that release. If that is not configured, print why and return 1.
+# tarball_url VERSION: print where this node downloads that release. If that is not configured, print why and return 1. The local
+# variables override those of binary-location.sh, so that its functions read containerd's setting.
 tarball_url() {
     local binaries_file=/etc/upgrade-cp/containerd binaries_url_setting="$containerd_url_setting" error
     local binaries_example='https://mirror.example/containerd-{version}-linux-{arch}.tar.gz'
@@ -40,7 +41,8 @@ with_upstream_version() {
     sed -En '/[~.-](alpha|beta|rc)[.0-9]/d; s/^([0-9]+:)?([0-9]+\.[0-9]+\.[0-9]+).*/\2 &/p'
 }
 
-# installed_upstream_version PACKAGE: print nothing if its installation was interrupted.
+# installed_upstream_version PACKAGE: print its installed version without epoch and release, such as 1.6.20. Prints nothing if it
+# is not installed, or if its installation was interrupted.
 installed_upstream_version() {
     {
         dpkg-query -W -f '${db:Status-Eflag} ${db:Status-Status} ${Version}\n' "$1" | sed -n 's/^ok installed //p'

@@ -1,8 +1,11 @@
 #!/bin/sh
 # Start a second containerd beside the running one. In its mount namespace, the node's file systems are read-only, and empty
 # directories cover containerd's data, sockets and NRI plugins. It is the first process of its PID namespace, so nothing outlives it.
+# in_trial is the entry point. It runs this same file as a script inside the new namespaces: see the last lines. NAME is `old` or
+# `new`, a file of settings in `scratch` (containerd-config.sh), and `daemon` is the running containerd's directory in /proc.
 
-# Print why a second daemon must not start: it would garbage-collect snapshots that no directory can hide.
+# Print why a second daemon must not start, or nothing if it may. It would garbage-collect any snapshots that are stored outside
+# the directories that can be hidden from it.
 trial_obstacle() {
     case $(setting new cri.snapshotter) in
         overlayfs | native | '') [ -z "$(setting new 'proxy_plugins.*|.*devmapper.pool_name')" ] || echo "a proxy plugin or devmapper" ;;
@@ -10,7 +13,8 @@ trial_obstacle() {
     esac
 }
 
-# _private_directories NAME: parents come first.
+# _private_directories NAME: print the directories with containerd's data, sockets and plugins, which the second daemon must not
+# share. They are sorted, so that parents come first.
 _private_directories() {
     {
         printf '%s\n' /run/containerd "${cri_socket%/*}"
@@ -21,14 +25,16 @@ _private_directories() {
     } | grep '^/.' | tr '\n' '\0' | xargs -0 readlink -m | sort -u
 }
 
-# Copy a dump of the configuration without its imports, which it includes, and without the ports of the running daemon.
+# Copy a dump of the configuration from stdin to stdout without its imports, whose content the dump already has, and without the
+# TCP ports on which the running daemon listens.
 _without_listeners() {
     sed -E \
         "s/^imports = .*/imports = []/; s/^( *(tcp_)?address = )[\"'][^/]*:[0-9]+[\"']/\\1\"\"/; s/^( *stream_server_port = ).*/\\1\"0\"/"
 }
 
-# in_trial BINARY NAME NETWORK COMMAND…: run the command while `cri_socket` is that of a second daemon, which has the arguments and
-# the environment of the service. NETWORK is `none` or `host`. On failure, sets `cri_error` and returns 1.
+# in_trial BINARY NAME NETWORK COMMAND…: start BINARY as a second daemon with the arguments and the environment of the service,
+# run the command with `cri_socket` pointing at that daemon, and then kill it. NETWORK is `none` for an empty network namespace,
+# or `host` for the node's network. On failure, sets `cri_error` and returns 1.
 in_trial() {
     local binary="$1" name="$2" network=--net socket parent status=0
     tr '\0' '\n' <"$daemon/cmdline" | sed 1d >"$scratch/arguments"
@@ -61,7 +67,7 @@ in_trial() {
     return "$status"
 }
 
-# Until then, `cri_socket` still leads to the running daemon.
+# Has _isolate_and_start covered containerd's directories? Until then, `cri_socket` still leads to the running daemon.
 _is_isolated() {
     grep -qx isolated "$scratch/trial.log"
 }
@@ -73,13 +79,15 @@ _trial_has_settled() {
     cri_is_ready || case $cri_error in *'unknown service'*) ;; *) return 1 ;; esac
 }
 
-# _cover DIRECTORY: one that does not exist is created only in /run, where containerd needs it for a socket.
+# _cover DIRECTORY: hide its content under an empty tmpfs. A missing directory is created only in /run, where containerd needs it
+# for a socket.
 _cover() {
     case $1 in /run/*) mkdir -p "$1" || return ;; esac
     [ ! -d "$1" ] || mount -t tmpfs -o mode=0711,size=256m upgrade-cp-trial "$1"
 }
 
-# _isolate_and_start SCRATCH BINARY [--net]: inside the new namespaces.
+# _isolate_and_start SCRATCH BINARY [--net]: inside the new namespaces, cover the private directories, make the other mounts
+# read-only, and exec the daemon. It reads the files `environment`, `arguments` and `directories` that in_trial wrote to SCRATCH.
 _isolate_and_start() {
     local files="$1" binary="$2" line mounts own_path="$PATH"
     [ -z "${3-}" ] || ip link set lo up || exit

@@ -39,7 +39,7 @@ use_directory() {
 '
 eval "$file_access"
 
-# curl_reads_all FILE…: the usual case needs only one curl, which is slow to start.
+# curl_reads_all FILE…: can curl read all of these? It is slow to start, so this covers the usual case with a single call.
 curl_reads_all() {
     local file
     for file; do
@@ -49,7 +49,7 @@ curl_reads_all() {
     curl -q --silent --globoff --fail-early "$@" 2>/dev/null
 }
 
-# try_files PROGRAM FILE…: report the directories of those that exist, and that it cannot read.
+# try_files PROGRAM FILE…: call report_denied for the directory of each file that the shell can read, but the program cannot.
 try_files() {
     local program="$1" file
     shift
@@ -63,7 +63,8 @@ try_files() {
     done
 }
 
-# try_directory PROGRAM DIRECTORY: a private tmpfs replaces the directory, so that nothing is left on the node.
+# try_directory PROGRAM DIRECTORY: call report_denied if the program cannot write and read a file there. The test runs on a
+# private tmpfs that covers the directory, so that nothing is left on the node. The inner shell exits with 90 for a denial.
 try_directory() {
     local directory
     directory=$(readlink -m "$2")
@@ -95,7 +96,8 @@ try_tar() {
     try_directory tar /var/backups/upgrade-cp
 }
 
-# Print a line for each path that one of them cannot use. The check required-binaries reports those that are not installed.
+# Print a line of report_denied for each path that curl or tar cannot use. The check required-binaries reports those that are not
+# installed.
 denied_paths() {
     {
         if command -v curl >/dev/null; then

@@ -27,13 +27,15 @@ _file_systems() {
     }'
 }
 
-# measure_disks DIRECTORY…: print `FREE_KIB THRESHOLD_KIB COLLECTION_KIB MOUNT` for each, or nothing if df fails. The kubelet watches
-# only the file systems of its own directory (nodefs) and of the images (imagefs). If they are the same, both thresholds apply to it.
-# Below COLLECTION_KIB its garbage collection deletes images. That is `none` if they are on another file system.
+# measure_disks DIRECTORY…: print `FREE_KIB THRESHOLD_KIB COLLECTION_KIB MOUNT` for each, or nothing if df fails.
+#   THRESHOLD_KIB   the free space below which the kubelet evicts pods, or 0 on a file system that it does not watch. It watches only
+#                   those of its own directory (nodefs) and of the images (imagefs). If they are the same, the higher one applies.
+#   COLLECTION_KIB  the free space below which its garbage collection deletes images, or `none` if they are on another file system
 measure_disks() {
     local kubelet_flags root table capacity nodefs imagefs nodefs_kib imagefs_kib collection_kib
     load_kubelet_flags
     root=$(kubelet_flag root-dir) || root=/var/lib/kubelet
+    # The table has a row for each argument, then one for nodefs and one for imagefs.
     table=$(_file_systems "$@" "/${root#/}" "$(image_directory)")
     printf '%s\n' "$table" | tail -n "+$(($# + 1))" | {
         read -r _ capacity nodefs || return 0
@@ -82,6 +84,7 @@ binary_directories() {
 }
 
 # path_setting KEY: print the last absolute path that the TOML or JSON on stdin has for this key.
+# It matches `KEY = "/path"` and `"KEY": "/path"`, at the start of a line or after `{` or a comma, but not in a comment.
 path_setting() {
     sed -n "s#^\([^\#]*[{,]\)\{0,1\}[[:space:]]*\"\{0,1\}$1\"\{0,1\}[[:space:]]*[=:][[:space:]]*[\"']\(/[A-Za-z0-9._/-]*\)[\"'].*#\2#p" |
         tail -n 1

@@ -20,7 +20,7 @@ _proxy_addresses() {
         awk '/"kube-proxy"/ && ++found <= 3 { sub(/^(\*|0\.0\.0\.0):/, "127.0.0.1:", $4); print $4 }'
 }
 
-# _mode_at HOST:PORT
+# _mode_at HOST:PORT: print the mode that kube-proxy's metrics server reports at this address. Returns 1 for any other answer.
 _mode_at() {
     curl -q --silent --fail --globoff --noproxy '*' --max-time "$((2 * SLOWNESS))" "http://$1/proxyMode" </dev/null 2>/dev/null |
         head -c 20 | grep -m 1 -xE 'iptables|ipvs|nftables'

@@ -3,6 +3,7 @@
 
 include free-space unused-images uploads write-sizes
 
+# the consequence that has_free_space warned of last, so that it does not repeat the warning
 _warned_of_pressure=''
 
 # record_direction [back]: record whether this hop is a rollback, for in_recovery in this action and in those that follow.
@@ -14,14 +15,17 @@ record_direction() {
     fi
 }
 
-# require_free_space DIRECTORY BYTES PURPOSE
+# require_free_space DIRECTORY BYTES PURPOSE: fail the action unless has_free_space succeeds.
 require_free_space() {
     local why
     has_free_space "$@" || fail "$why" "$fix_disk_space"
 }
 
-# has_free_space DIRECTORY BYTES PURPOSE: set `why` and return 1 if the bytes do not fit, or would make the kubelet evict pods. It only
-# warns if the kubelet can delete enough images instead, and in a rollback or a repair. With uploads, no image may be deleted.
+# has_free_space DIRECTORY BYTES PURPOSE: can this many bytes be written there? If not, set `why` to the reason and return 1.
+# PURPOSE completes the message, as in "to install updates". A write that fits, but crosses the kubelet's eviction threshold, is
+# refused too, except with a warning in two cases: the kubelet can delete enough unused images instead, or this is a rollback or a
+# repair. With uploads, images cannot be pulled again, so none counts as unused, and the threshold for image garbage collection
+# applies too.
 has_free_space() {
     local free threshold collection kib=$((($2 + 1023) >> 10)) unused=0 limit='eviction threshold' outcome='the kubelet may evict pods'
     [ "$kib" -gt 0 ] || return 0

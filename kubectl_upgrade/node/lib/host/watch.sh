@@ -1,4 +1,10 @@
 # Run a trial, a forecast or a backup, and kill it if it hurts the live control plane. This needs no client.
+# "The work" is that command. Three background processes watch it, and communicate through files in `_watch_dir`:
+#   _probe_api    appends a line to `responses` whenever the live API server answers
+#   _relay_stop   creates `stop` when the operator's stop file appears
+#   watchdog      (watchdog.sh) reads both, checks the memory, kills the work if necessary, and writes why to `verdict`
+# The functions share the local variables of run_watched. `usual`, the API server's normal response time, and `silence_limit`, how
+# long it may go without responding, are in centiseconds. SLOWNESS is the factor by which time limits grow on a slow node.
 
 include common kubeconfig local-apiserver static-pod watchdog
 
@@ -13,7 +19,7 @@ run_isolated() {
     (_exec_isolated "$@")
 }
 
-# _exec_isolated COMMAND…
+# _exec_isolated COMMAND…: like run_isolated, but replace the current shell.
 _exec_isolated() {
     export_systemd_answers
     exec unshare --mount --propagation slave --pid --fork --kill-child "$@"
@@ -126,7 +132,8 @@ _probe_api() {
     done
 }
 
-# The stop file is on the disk, which the watchdog must never wait for.
+# Wait for `stop_file`, and then create `stop` in /run for the watchdog. The stop file is on the disk, which the watchdog must
+# never wait for.
 _relay_stop() {
     until [ -e "$stop_file" ]; do
         kill -0 "$work" || return
@@ -135,7 +142,8 @@ _relay_stop() {
     : >"$_watch_dir/stop"
 }
 
-# _run_watchdog ARGUMENT…: it runs from the disk only where a security policy forbids the copies.
+# _run_watchdog ARGUMENT…: run watchdog with these arguments, in a shell that was copied to memory. Where a security policy
+# forbids the copies, it runs from the disk.
 _run_watchdog() {
     # shellcheck disable=SC2016 # the inner shells expand these variables
     WATCHDOG='. "$0" && watchdog "$@"' unshare --mount --propagation slave \
@@ -143,7 +151,8 @@ _run_watchdog() {
         watchdog "$@"
 }
 
-# _report_verdict EXIT_CODE: return the result of run_watched, and set `memory_shortage` to its reason.
+# _report_verdict EXIT_CODE: given the work's exit code, report why it was killed, if it was (137 is SIGKILL). Returns the result
+# of run_watched, and sets `memory_shortage` to the reason if memory ran short.
 _report_verdict() {
     local verdict longest left before
     read -r verdict longest left <"$_watch_dir/verdict"
@@ -170,7 +179,7 @@ _report_verdict() {
     return "$1"
 }
 
-# _as_seconds CENTISECONDS
+# _as_seconds CENTISECONDS: print them rounded up to a tenth of a second, such as `1.3 s` for 123.
 _as_seconds() {
     echo "$((($1 + 9) / 100)).$((($1 + 9) / 10 % 10)) s"
 }

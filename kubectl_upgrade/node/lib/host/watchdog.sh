@@ -20,6 +20,7 @@ keep_in_memory() {
 }
 
 # Set `centiseconds` to the time since the boot, without starting a process.
+# The 1 that is prefixed to the fraction, and subtracted again as 100, prevents 08 and 09 from being read as octal.
 read_centiseconds() {
     read -r centiseconds _ </proc/uptime
     centiseconds=$((${centiseconds%.*} * 100 + 1${centiseconds#*.} - 100))

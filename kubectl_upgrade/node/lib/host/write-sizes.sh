@@ -36,8 +36,9 @@ image_kib() {
     esac
 }
 
-# Print what to ask for beyond a write that does not fit. The checks sample the workers of a large cluster, so a worker's share has to
-# cover the rest of its hop, with the old and the new CoreDNS.
+# Print how many KiB an error message asks the operator to free, in addition to the write that does not fit. The checks only
+# sample the workers of a large cluster, so on a worker this covers everything else that the hop writes, including the old and the
+# new CoreDNS.
 advised_reserve_kib() {
     if [ -e "$manifests/kube-apiserver.yaml" ]; then
         echo "$reserve_kib"
@@ -58,7 +59,8 @@ report_write_sizes() {
     for name in kube-apiserver kube-controller-manager kube-scheduler kube-proxy etcd coredns; do
         echo "size $name $(image_kib "$name" "$images")"
     done
-    # Three new packages and the old kubelet's have a third of the size of their binaries, of which kubeadm and the kubelet are unpacked.
+    # Unless they are downloaded already: four packages (three new ones and the old kubelet's), each a third of the size of a
+    # binary, plus two unpacked binaries (kubeadm and the kubelet). That makes 10/3 of the kubelet's size.
     if ! ls /var/lib/upgrade-cp/keep-*/kubeadm >/dev/null 2>&1; then
         echo "size packages $(($(_kubelet_kib) * 10 / 3))"
     fi

@@ -89,6 +89,7 @@ find_global_keyring() {
 }
 
 # public_keys PACKETS: print the body of each primary public key, which is a packet with the tag 6.
+# PACKETS is the path of a NAME.packets file, in which the tag is the first field and the body the fourth.
 public_keys() {
     grep '^6 ' "$1" | cut -d ' ' -f 4
 }

@@ -5,10 +5,11 @@ include apt-repository package-family repository-timeout time-limits
 probe_options="-o APT::Sandbox::User=root -o Acquire::Retries=0 -o Acquire::http::Timeout=$idle_seconds -o Acquire::https::Timeout=$idle_seconds"
 # Without cache files, apt would parse the list of all installed packages in each call. These queries do not depend on it.
 index_only='-o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o Dir::State::status=/dev/null'
-# set by compare_keys (apt-key.sh)
+# The node's keyring, and its copy with renewed signatures if there is one. compare_keys (apt-key.sh) sets them.
 keyring='' refreshed_keyring=''
 
-# write_probe_source v1.N: set `probe_source` to a source file that has only the repository of that minor.
+# write_probe_source v1.N: write a source file that has only the repository of that minor, and set `probe_source` to its path. If
+# there is a refreshed keyring, the source uses it. A keyring named *.sources is a copy of the source file with the key embedded.
 write_probe_source() {
     probe_source=$scratch/${source_file##*/}
     case $refreshed_keyring in
@@ -18,8 +19,8 @@ write_probe_source() {
     esac >"$probe_source" && [ -s "$probe_source" ]
 }
 
-# apt_listed OPTION…: print `PACKAGE|REVISION` for each kubeadm and kubelet in apt's package lists. The third column is a URL,
-# which may contain a token.
+# apt_listed OPTION…: print `PACKAGE|REVISION` for each kubeadm and kubelet in apt's package lists. madison prints `kubeadm |
+# 1.35.4-1.1 | URL Packages`. The third column is dropped, because the URL may contain a token.
 apt_listed() {
     # shellcheck disable=SC2086 # a list of words
     apt-cache $index_only "$@" madison kubeadm kubelet </dev/null | sed 's/ //g' | cut -d '|' -f 1,2

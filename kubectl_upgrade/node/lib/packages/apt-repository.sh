@@ -3,17 +3,18 @@
 
 include common minor-in-url probe-cache
 
-# apt_uris FILE: print what `apt-get update` would download for this source file.
+# apt_uris FILE: print what `apt-get update` would download for this source file, in lines of `'URL' LIST_FILE SIZE`.
 apt_uris() {
     apt-get update --print-uris -o "Dir::Etc::sourcelist=$1" -o Dir::Etc::sourceparts=- </dev/null
 }
 
-# Print only the URLs in the output of apt_uris.
+# Read the output of apt_uris, and print only the URLs, without quotes and with spaces as %20.
 _only_urls() {
     sed -n "s/' .*//; s/ /%20/g; s/^'//p"
 }
 
-# urls_in FILE: print `FILE URL MINOR` for each URL with a minor. URL ends before `1.N`.
+# urls_in FILE: print `FILE URL MINOR` for each URL in this source file that contains a Kubernetes minor. URL ends before `1.N`:
+#   /etc/apt/sources.list.d/kubernetes.list https://pkgs.k8s.io/core:/stable:/v v1.35
 urls_in() {
     local uris
     uris=$(apt_uris "$1") || return 1
@@ -22,6 +23,7 @@ urls_in() {
     ' | sort -u
 }
 
+# Print the lines of urls_in for all of the node's source files. The grep only avoids running apt on files without a minor.
 apt_sources() {
     local file
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
@@ -41,8 +43,11 @@ retired_apt_sources() {
     done
 }
 
-# _places_of_minors SUFFIX TEXT: print `N URL` if apt uses the Nth `1.*` in the text of a source file as the minor of a URL.
-# apt prints URLs in its own spelling, so they cannot be searched for. Instead it reads a copy in which these places are numbered.
+# _places_of_minors SUFFIX TEXT: find out which version-like strings (`1.` and digits) in TEXT are the minor of a URL that apt
+# uses. TEXT is the content of a source file, and SUFFIX is `list` or `sources`. Prints `N URL` if the Nth such string is one.
+# apt prints URLs in its own spelling, so they cannot be searched for in TEXT. Instead, the first awk appends a marker to each
+# string (`v1.35/` becomes `v1.35_place2_/`), and apt reads that copy. The second awk removes the markers from the URLs that apt
+# prints, records in `place` which number stood at which offset, and prints the number that directly follows the minor.
 _places_of_minors() (
     local scratch uris
     make_scratch sources
@@ -63,6 +68,9 @@ _places_of_minors() (
 
 # apt_with_minor list|sources URL OLD NEW [only]: copy a source file of this format from stdin to stdout, with the minor NEW instead
 # of OLD after URL, which is in the spelling of urls_in. With `only`, leave out all sources but those for URL and NEW.
+# In awk, `n` counts the version-like strings as _places_of_minors does, and `used` has the numbers of those that follow URL.
+# `entry` collects one source, which is a line of a .list file or a stanza of a .sources file, and `wanted` says that it has NEW.
+# With `only`, any other minor becomes the byte \001, which marks its URL for removal from the stanza.
 apt_with_minor() {
     local text places
     text=$(cat && echo .)

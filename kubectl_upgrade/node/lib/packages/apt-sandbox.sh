@@ -1,11 +1,19 @@
 # A sandbox for apt in the run's directory: its own lists and archives, and a copy of the system's sources in which Kubernetes
 # has the wanted minor. Downloading there changes nothing on the system, and the packages are installed later without a network.
+# This file and apt.sh together define the functions that packages.sh and fetch-packages.sh list. Two variables name a sandbox:
+#   run_sandbox  the directory in which this file builds it, whether or not it is in use
+#   sandbox      the directory that apt commands use (run_apt in apt.sh); empty for the system's own sources and lists
+# So `sandbox=$run_sandbox` switches the following apt commands to the sandbox, and `sandbox=` switches them back. A sandbox has
+# sources/, lists/ and archives/, in place of /etc/apt, /var/lib/apt/lists and /var/cache/apt/archives.
+# A REVISION is the full version of a package, such as 1.35.4-1.1. $manager_output is a file with the output of the last apt_get
+# or apt_install.
 
 include apt apt-keyrings apt-repository openpgp package-family packages require-space uploaded-key uploads
 
 run_sandbox=$UPGRADE_CP_KEEP/apt
 
-# Sets `sandbox` to the run's sandbox, which later commands then use.
+# create_sandbox v1.N: build the sandbox for this minor, download its index, and set `sandbox` so that later commands use it. Only
+# the copy of `source_file`, the node's source for Kubernetes (require_source finds it), is switched to that minor.
 create_sandbox() {
     local file copy switched=''
     require_source "$1"
@@ -29,7 +37,8 @@ create_sandbox() {
     if [ -n "$switched" ]; then
         urls_in "$switched" | grep -q " $1\$" ||
             fail "$source_file cannot be switched to $1" "correct the URLs in that file, then apply again"
-        # the index of Kubernetes is always downloaded again
+        # Delete the copied lists of this minor, so that they are downloaded again. apt_uris prints `'URL' PREFIX_InRelease SIZE`,
+        # and the names of all lists of that repository start with the same prefix.
         for file in $(apt_uris "$switched" | grep "[^0-9.]${1#v}[-_/]" | sed -n "s/^'[^']*' \([^ ]*\)InRelease .*/\1/p"); do
             find "$run_sandbox/lists" -maxdepth 1 -type f -name "$file*" -delete
         done
@@ -38,7 +47,8 @@ create_sandbox() {
     update_index "$1"
 }
 
-# _use_uploaded_repository v1.N: make it the only source, and set `sandbox`. With `file:`, apt would not cache the packages.
+# _use_uploaded_repository v1.N: make the repository that was uploaded to this node the sandbox's only source, and set `sandbox`.
+# Its URL has the scheme `copy:`, because apt does not put packages from a `file:` URL into archives/.
 _use_uploaded_repository() {
     local key="$run_sandbox/sources/key.asc" keyrings file
     keyrings=$(kubernetes_keyrings)
@@ -68,7 +78,8 @@ copy_system_lists() {
     done
 }
 
-# download_if_space EXTRA_BYTES WHAT PACKAGE=REVISION…: fail unless the disk has space for the download and EXTRA_BYTES.
+# download_if_space EXTRA_BYTES WHAT PACKAGE=REVISION…: download the packages, or fail if the disk lacks space for them plus
+# EXTRA_BYTES. WHAT names them in error messages. --print-uris prints `'URL' FILE BYTES CHECKSUM` for each file to download.
 download_if_space() {
     local extra="$1" what="$2"
     shift 2
@@ -77,12 +88,15 @@ download_if_space() {
     apt_install --download-only "$@" || fail "cannot download $what" "$fix_package_error"
 }
 
+# download_packages PACKAGE=REVISION…: download them. Fails if installing them would change other packages, or if the disk lacks
+# space to download and unpack them.
 download_packages() {
     refuse_other_changes "$@"
     download_if_space "$(unpacked_bytes "$@")" "$*" "$@"
 }
 
-# Sets `sandbox` to the run's sandbox if the packages are there, and otherwise to nothing.
+# all_downloaded PACKAGE=REVISION…: succeed if apt can install these from the sandbox without downloading anything. Sets `sandbox`
+# to the run's sandbox if so, and otherwise clears it.
 all_downloaded() {
     sandbox=$run_sandbox
     if [ "$#" -eq 0 ] || { apt_install --print-uris "$@" && ! grep -q "^'" "$manager_output"; }; then
@@ -92,16 +106,23 @@ all_downloaded() {
     return 1
 }
 
+# unpacked_bytes PACKAGE=REVISION…: print their total installed size in bytes. apt reports it in KiB.
 unpacked_bytes() {
     echo $(($(run_apt apt-cache show "$@" </dev/null | sed -n 's/^Installed-Size://p' | sum_lines) * 1024))
 }
 
+# kubelet_file REVISION: print the path that this kubelet's package has in the sandbox once it is downloaded.
 kubelet_file() {
     echo "$run_sandbox/archives/kubelet_$1_$(dpkg --print-architecture).deb"
 }
 
-# Try the system's lists, then the run's, which have the revision in a patch upgrade. Both may be of the next minor, so the last
-# resort is a sandbox for the kubelet's own minor in the current directory. Call it in a subshell.
+# download_installed REVISION: download the package of the installed kubelet, which has this revision, to the current directory.
+# Returns 1 if no source offers it. Call it in a subshell, because it changes `sandbox` and `run_sandbox`. It tries, in this
+# order:
+#   1. the system's own lists
+#   2. the run's sandbox, which has the revision if this is a patch upgrade
+#   3. a new sandbox in ./sandbox for the kubelet's own minor, because the first two may both serve the next minor
+# If packages were uploaded to the node, it tries only the third.
 download_installed() {
     for sandbox in '' "$run_sandbox" "$PWD/sandbox"; do
         if [ "$sandbox" = "$PWD/sandbox" ]; then
@@ -119,12 +140,15 @@ download_installed() {
     return 1
 }
 
-# Sets `sandbox` to the run's sandbox, which later commands then use.
+# install_file FILE: install a downloaded .deb, even if it is older than the installed package. Sets `sandbox` to the run's
+# sandbox, which later commands then use.
 install_file() {
     sandbox=$run_sandbox
     install_only --allow-downgrades "$1"
 }
 
+# unpack_binary PACKAGE REVISION: download the package and extract its binary without installing it. Sets `unpacked_dir` to a
+# directory that contains usr/bin/PACKAGE.
 unpack_binary() {
     local deb
     unpacked_dir=$UPGRADE_CP_KEEP/$1-new

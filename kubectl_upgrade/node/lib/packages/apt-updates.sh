@@ -1,12 +1,13 @@
 # The functions of updates.sh for apt. Needs no network. The caller sets `scratch` to a directory, and defines:
 #   run_apt ARGUMENT…  see apt.sh
+# TAKE is `security` or `all`.
 
 include package-family
 
-# This respects holds and removes nothing.
+# The arguments of apt-get for an upgrade that respects holds and removes nothing.
 upgrade_arguments='--no-install-recommends --no-install-suggests --no-auto-remove --with-new-pkgs upgrade'
 
-# print_pins PACKAGES RELEASE PRIORITY [RELEASE PRIORITY]…
+# print_pins PACKAGES RELEASE PRIORITY [RELEASE PRIORITY]…: print one record of apt_preferences(5) for each pair.
 print_pins() {
     local packages="$1"
     shift
@@ -16,7 +17,9 @@ print_pins() {
     done
 }
 
-# print_preferences TAKE: apt reads these before the node's preferences.d, and the first matching record wins.
+# print_preferences TAKE: print apt preferences that keep the Kubernetes packages at their installed version and, for `security`,
+# allow updates only from *-security suites. `a=now` is the installed version, whose priority of 100 beats the 50 of all others.
+# apt reads these before the node's preferences.d, and the first matching record wins.
 print_preferences() {
     local file
     print_pins "$kubernetes_packages" a=now 100 '*' 50
@@ -43,6 +46,8 @@ select_updates() {
     esac
 }
 
+# apt_lists_state TAKE: print `listed SECONDS`, the age of the node's package lists, or nothing if it has none. Also print `errata
+# no` if only security updates are wanted but no list is of a security suite.
 apt_lists_state() {
     ls /var/lib/apt/lists/*Release >/dev/null 2>&1 || return 0
     echo "listed $(($(date +%s) - $(stat -c %Y /var/lib/apt/lists/partial)))"
@@ -51,7 +56,12 @@ apt_lists_state() {
     fi
 }
 
-# planned_changes ARGUMENT…: print what apt-get would do, without taking its locks. A simulation takes four times as long.
+# planned_changes ARGUMENT…: print what apt-get would do with these arguments and `selection`, in the format of list_updates
+# (updates.sh). It takes no locks, and uses --print-uris because a simulation takes four times as long. apt prints sections such
+# as:
+#   The following packages will be upgraded:
+#      libc6 (2.36-9 => 2.36-9+deb12u1)
+# In awk, `word` is the first word of the output for the current section, or empty for a section that is ignored.
 planned_changes() {
     local plan
     # shellcheck disable=SC2086 # a list of words
@@ -73,6 +83,8 @@ planned_changes() {
     '
 }
 
+# apt_updates TAKE: list_updates for apt. Packages that apt keeps back are reported as `held` only if one of them is on hold. If
+# any of them is not on hold, also report what a dist-upgrade would remove.
 # shellcheck disable=SC2086 # lists of words
 apt_updates() {
     local changes kept_back

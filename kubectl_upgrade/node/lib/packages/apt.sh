@@ -10,6 +10,7 @@ sandbox=
 # other packages. --ignore-hold is for held dependencies: cri-tools and kubernetes-cni.
 install_arguments='--no-install-recommends --no-install-suggests --no-auto-remove --ignore-hold --allow-change-held-packages install'
 
+# Allow all later installations of this action to downgrade packages.
 allow_downgrades() {
     install_arguments="--allow-downgrades $install_arguments"
 }
@@ -30,12 +31,13 @@ run_apt() {
     "$program" -o APT::Solver=internal "$@"
 }
 
+# apt_get ARGUMENT…: run apt-get with run_apt, wait for its locks, and save its output in the file $manager_output.
 apt_get() {
     retry_while_locked run_apt apt-get -q -o Dpkg::Use-Pty=0 -o APT::Update::Error-Mode=any -o Acquire::Retries=3 \
         -o Acquire::http::Timeout=30 -o Acquire::https::Timeout=30 "$@"
 }
 
-# apt_install ARGUMENT…
+# apt_install ARGUMENT…: run apt_get with `install_arguments`, without prompts, and keep changed configuration files.
 apt_install() {
     # shellcheck disable=SC2086 # a list of words
     apt_get --assume-yes -o Dpkg::Options::=--force-confold $install_arguments "$@"
@@ -47,6 +49,7 @@ lock_holder() {
     grep -E 'Could not get lock|Unable to (lock|acquire)|lock (was|is) locked' "$manager_output" | sed 's/^E: //; q' | grep .
 }
 
+# Print the Kubernetes packages that are currently on hold. Installing a package clears its hold.
 holds_to_restore() {
     # shellcheck disable=SC2086 # a list of words
     dpkg-query -W -f '${db:Status-Want} ${Package}\n' $kubernetes_packages 2>/dev/null | sed -n 's/^hold //p'
@@ -58,17 +61,19 @@ reapply_holds() {
 
 after_switch() { :; }
 
-# Pending triggers do not count: the next transaction runs them.
+# Print the packages that dpkg has left half installed or unconfigured. Pending triggers do not count: the next transaction runs
+# them.
 broken_packages() {
     dpkg-query -W -f '${db:Status-Eflag} ${db:Status-Status} ${Package}\n' |
         grep -Ev '^ok (installed|config-files|not-installed|triggers-pending|triggers-awaited) ' | cut -d ' ' -f 3
 }
 
+# Succeed if no package is broken, and dpkg's journal has no entries that are missing from its database.
 dpkg_is_consistent() {
     [ -z "$(broken_packages)" ] && ! ls /var/lib/dpkg/updates/[0-9]* >/dev/null 2>&1
 }
 
-# Packages also look broken while another process installs them.
+# Wait until no other process holds apt's locks, or fail. Packages also look broken while another process installs them.
 wait_for_locks() {
     retry_while_locked apt-get check
     if [ $? -eq 75 ]; then # the wait has timed out
@@ -76,6 +81,8 @@ wait_for_locks() {
     fi
 }
 
+# Repair dpkg's state if an installation by this run was interrupted. The file `transaction` lists the packages of that
+# installation. Fails if any other package is broken.
 recover_transaction() {
     local broken package
     if dpkg_is_consistent; then
@@ -106,15 +113,17 @@ fail_for_broken_dpkg() {
         "repair it by hand (dpkg --audit, dpkg --configure -a), then apply again"
 }
 
+# installed_revision PACKAGE: print its full version, such as 1.35.4-1.1, or nothing if it is missing or broken.
 installed_revision() {
     dpkg-query -W -f '${db:Status-Eflag} ${db:Status-Status} ${Version}\n' "$1" 2>/dev/null | sed -n 's/^ok installed //p'
 }
 
-# offered_revisions PACKAGE: newest first.
+# offered_revisions PACKAGE: print the revisions in apt's lists, newest first. madison prints `PACKAGE | REVISION | SOURCE`.
 offered_revisions() {
     run_apt apt-cache madison "$1" </dev/null | sed 's/ //g' | cut -d '|' -f 2
 }
 
+# search_revision PACKAGE VERSION: set `revision` to the newest one that is offered for this version (1.35.4), or to nothing.
 search_revision() {
     revision=$(offered_revisions "$1" | grep -m 1 "^$2-")
     if [ -n "$revision" ] || [ -n "$sandbox" ]; then
@@ -145,8 +154,9 @@ update_index() {
     fi
 }
 
-# other_changes PACKAGE=REVISION…: read a simulation, and print what it changes besides these packages and their Kubernetes
-# dependencies. A package may also be the path of its file.
+# other_changes PACKAGE=REVISION…: read the output of `apt-get --simulate`, and print what it changes besides these packages and
+# their Kubernetes dependencies. A package may also be the path of its file. Input lines start with `Inst NAME`, `Remv NAME` or
+# `Purg NAME`.
 other_changes() {
     local allowed=' cri-tools kubernetes-cni ' package verb
     for package; do
@@ -180,6 +190,7 @@ refuse_other_changes() {
     fail "this would also change other packages: $others" "install, upgrade or remove those by hand on this node, then apply again"
 }
 
+# install_only PACKAGE=REVISION…: install these packages, or fail if that would change others too.
 install_only() {
     info "installing $*"
     refuse_other_changes "$@"

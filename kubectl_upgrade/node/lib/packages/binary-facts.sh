@@ -2,7 +2,7 @@
 
 include node-binaries binary-location binary-paths common probe-cache
 
-# For require_replaceable, which otherwise runs in actions.
+# fail WHAT WHAT_TO_DO: print both and exit. require_replaceable calls this, and only actions have the usual definition.
 fail() {
     echo "$1: $2"
     exit 1
@@ -39,8 +39,9 @@ print_binary_packages() {
 last_patch=24
 connections=5
 
-# request_files PATTERN PATCH/FILE…: print `found PATCH/FILE` for each that the server has. Print `silent WHY` or `refused WHY`
-# unless every request was answered.
+# request_files PATTERN PATCH/FILE…: send a HEAD request for each file, and print `found PATCH/FILE` for each that the server has.
+# PATTERN is the URL of a release's directory with `*` for the patch number, and PATCH/FILE is, for example, 4/kubeadm. Prints
+# `silent WHY` if the server timed out or is overloaded, and `refused WHY` after any other error of curl.
 request_files() {
     local pattern="$1" files file url codes status
     shift
@@ -72,8 +73,8 @@ request_files() {
     done
 }
 
-# request_patches PATTERN PATCH…: request each kubeadm, and for those that exist, the other files that fetch-packages needs. Prints
-# the lines of request_files.
+# request_patches PATTERN PATCH…: request each kubeadm, and for those that exist, the other files that fetch-packages needs. The
+# last request is for the .sha512 of each binary that has no .sha256. Prints the lines of request_files.
 # shellcheck disable=SC2046 # lists of words
 request_patches() {
     local pattern="$1" kubeadms others
@@ -89,6 +90,8 @@ request_patches() {
 }
 
 # print_releases MINOR: read the lines of request_patches. Print `offered VERSION`, or `incomplete VERSION MISSING_FILES`.
+# MINOR is only the number, such as 35. In awk, `found` is the set of PATCH/FILE, and missing(NAME) returns `, FILE` if that
+# binary or its checksum is not in it.
 print_releases() {
     awk -v minor="$1" '
         function missing(name) {

@@ -30,7 +30,7 @@ binaries_url_template() {
     return 1
 }
 
-# Print it as Kubernetes writes it.
+# Print this node's CPU architecture as Kubernetes names it, such as amd64.
 node_architecture() {
     uname -m | sed 's/^x86_64$/amd64/; s/^aarch64$/arm64/'
 }

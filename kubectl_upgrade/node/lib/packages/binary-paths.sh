@@ -5,6 +5,7 @@
 include node-binaries package-owner
 
 # binary_version NAME FILE: print the version that the file reports (1.35.4), or nothing.
+# kubeadm prints `v1.35.4`, the kubelet `Kubernetes v1.35.4`, and kubectl `Client Version: v1.35.4`.
 binary_version() {
     case $1 in
         kubeadm) set -- "$2" version -o short ;;

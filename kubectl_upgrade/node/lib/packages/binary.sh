@@ -100,7 +100,7 @@ install_binary() {
     info "installed $1 $2 as $path (was ${previous:-missing})"
 }
 
-# switch_symlink PATH TARGET: atomically.
+# switch_symlink PATH TARGET: atomically point the symlink PATH at TARGET.
 switch_symlink() {
     ln -sfn "$2" "$1.upgrade-cp" && mv -T "$1.upgrade-cp" "$1" && flush "${1%/*}"
 }

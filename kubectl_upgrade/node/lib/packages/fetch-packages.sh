@@ -5,10 +5,11 @@
 #   unpacked_bytes PACKAGE=REVISION…     print their installed size
 #   kubelet_file REVISION                print the path of this kubelet's package in the run's directory
 #   download_installed REVISION          download the installed kubelet's package to the current directory
+# A VERSION is a Kubernetes version, such as 1.35.4, and a REVISION is the full version of a package, such as 1.35.4-1.1.
 
 include packages require-space
 
-# choose_packages VERSION v1.N: set `wanted` to PACKAGE=REVISION of each package to download.
+# choose_packages VERSION v1.N: set `wanted` to a list of words, PACKAGE=REVISION for each package to download.
 choose_packages() {
     local package
     wanted=
@@ -28,7 +29,8 @@ choose_packages() {
     fi
 }
 
-# download_current_kubelet VERSION: download the installed kubelet's package, so that it can be restored. A failure is not fatal.
+# download_current_kubelet VERSION: download the installed kubelet's package, so that it can be restored, and record its revision
+# in the file `kubelet-before`. Does nothing if it already has VERSION, the target. A failed download is not fatal.
 download_current_kubelet() {
     local current file directory="$UPGRADE_CP_KEEP/old"
     current=$(installed_revision kubelet)
@@ -63,7 +65,8 @@ unpack_and_test() {
     done
 }
 
-# fetch_packages VERSION LINE [back]
+# fetch_packages VERSION LINE [back]: download the packages of VERSION from the repository of the minor LINE (v1.N). `back` allows
+# downgrades, for a rollback. The files `fetched` and `fetched-version` record the result for all_fetched.
 # shellcheck disable=SC2086 # `wanted` is a list of words
 fetch_packages() {
     local wanted

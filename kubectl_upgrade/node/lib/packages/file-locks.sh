@@ -6,6 +6,7 @@ rpm_locks='/var/lib/rpm/.rpm.lock /usr/lib/sysimage/rpm/.rpm.lock /run/dnf/rpmtr
 # lock_holders FILE…: print `PID FILE` for each of these lock files that a process has locked.
 # awk reads /proc/locks by the page. The shell would read it by the byte, and miss lines while other locks come and go.
 # The holder's open files show which file a lock is on: inode numbers repeat across file systems.
+# A line of /proc/locks is `1: POSIX ADVISORY WRITE PID MAJOR:MINOR:INODE START END`.
 lock_holders() {
     local directories locked pid descriptor
     directories=$(awk '$2 == "POSIX" && $4 == "WRITE" && !seen[$5]++ { print "/proc/" $5 "/fd" }' /proc/locks 2>/dev/null)

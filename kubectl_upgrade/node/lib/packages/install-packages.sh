@@ -1,9 +1,10 @@
 # Install kubeadm or the kubelet with any package manager.
+# VERSION is a Kubernetes version, such as 1.35.4. The argument `back` allows downgrades, for a rollback.
 
 include kubelet-args packages repository-switch running-kubelet-file
 
-# The packages overwrite the kubelet's unit files with mode 644, where hardened nodes have 600. The record of an interrupted
-# attempt is kept.
+# Save `MODE PATH` of the kubelet's unit files for restore_unit_modes. The packages overwrite these files with mode 644, where
+# hardened nodes have 600. The record of an interrupted attempt is kept.
 record_unit_modes() {
     [ -e "$UPGRADE_CP_KEEP/unit-modes" ] ||
         kubelet_unit_files | xargs -r stat -L -c '%a %n' 2>/dev/null | save_state unit-modes || exit 1
@@ -30,7 +31,7 @@ verify_installation() {
     [ "$(kubelet_property NeedDaemonReload 2>/dev/null)" != yes ] || systemctl daemon-reload
 }
 
-# install_kubeadm VERSION LINE [back]
+# install_kubeadm VERSION LINE [back]: switch the node's repository to the minor LINE (v1.N), and install kubeadm.
 install_kubeadm() {
     check_argument VERSION "${1-}" "$version_pattern"
     check_argument LINE "${2-}" "v1\\.$number"
@@ -53,7 +54,7 @@ install_kubeadm() {
     info "kubeadm is v$1"
 }
 
-# install_kubelet VERSION [back]: also kubectl, if it is a package.
+# install_kubelet VERSION [back]: install the kubelet, and kubectl too if it is a package. The kubelet is not restarted.
 install_kubelet() {
     local wanted=''
     check_argument VERSION "${1-}" "$version_pattern"

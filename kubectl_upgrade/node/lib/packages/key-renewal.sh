@@ -35,13 +35,14 @@ add_signatures() {
     merge_signatures "$1.packets" "$2" >"$1.new" && mv "$1.new" "$1" && list_packets <"$1" >"$1.packets"
 }
 
-# expires_soon PACKETS
+# expires_soon PACKETS: does a key in this file of packets (list_packets in openpgp.sh) expire within 60 days, or has it expired?
 expires_soon() {
     key_expiries "$1" | awk -v limit="$(($(date +%s) + key_notice_seconds))" '$1 < limit { soon = 1 } END { exit !soon }'
 }
 
 # renew_from_other_minors KEYRING COMMAND URL v1.N: while a key in the keyring expires soon, add the signatures that extend it
 # from this URL with other minors, starting at v1.N. Sets `renewed_from` to the last minor that had any, or to nothing.
+# KEYRING is changed in place, as by add_signatures. COMMAND downloads a file, as for download_key.
 renew_from_other_minors() {
     local minor
     renewed_from=

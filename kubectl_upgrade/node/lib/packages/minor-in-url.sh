@@ -1,7 +1,8 @@
 # Find the Kubernetes minor in the URL of a package repository.
 
-# The awk function match_minor(URL). Like match(), it sets RSTART and RLENGTH, here to those of `1.N`. The minor is either a directory
-# `v1.N`, as on pkgs.k8s.io, or follows the name, as in `kubernetes-1.34` and `k8s/1.34`. CRI-O's repositories have these minors too.
+# The source of the awk function match_minor(URL), to put before an awk program. It returns 0 if the URL has no Kubernetes minor.
+# Otherwise it sets RSTART and RLENGTH, like match(), to those of `1.N`. The minor is either a directory `v1.N`, as on
+# pkgs.k8s.io, or follows the name, as in `kubernetes-1.34` and `k8s/1.34`. CRI-O's URLs have these minors too, and never match.
 awk_match_minor='
     function match_minor(url) {
         url = tolower(url) "/"

@@ -1,9 +1,11 @@
 # The kubelet binary that fetch-packages has downloaded.
+# VERSION has a leading v, as in v1.35.4. FAMILY is apt, dnf, zypper or binary.
 
 include binary-paths kubelet-revert
 
-# find_fetched_kubelet VERSION: set `kubelet` to its path, or return 1. An unpacked binary is not flushed to disk, so it is valid
-# only until a reboot.
+# find_fetched_kubelet VERSION: set `kubelet` to the path of a binary with this version, or return 1. It may be one that was
+# unpacked from a package, a downloaded plain binary, or the installed one. An unpacked binary is not flushed to disk, so its name
+# has the boot ID, and it is ignored after a reboot.
 find_fetched_kubelet() {
     for kubelet in "$UPGRADE_CP_KEEP/kubelet-${1#v}"-*"-$(cat /proc/sys/kernel/random/boot_id)" \
         "$UPGRADE_CP_KEEP/binaries/kubelet" "$(kubelet_binary)"; do
@@ -40,6 +42,7 @@ add_kubelet() {
     fi
     { mkdir -p "${destination%/*}" && cp "$kubelet" "$destination" && cp --attributes-only --preserve=all "$file" "$destination"; } ||
         fail "cannot write $destination" "$fix_disk_space; nothing was changed"
-    # The exchange flushes only what it stages, and the target of a link is already in its place.
+    # Files below DIRECTORY are flushed when they are swapped in. A symlink's target is written to its final path, so flush it
+    # here.
     [ "$destination" = "$3$file" ] || flush "$destination" "${destination%/*}" "${destination%/*/*}/" || fail_to_write "$destination"
 }

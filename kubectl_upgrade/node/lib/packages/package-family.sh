@@ -55,8 +55,9 @@ $source_urls
 END
 }
 
-# Filter lines of `FILE URL MINOR`. A name such as kubernetes-1.34 is weaker evidence than a directory v1.34, so it counts only if the node
-# has no other source with a minor. Otherwise its source is used as it is, like a mirror for all minors.
+# Read lines of `FILE URL MINOR`, and print those that count as a source for one minor. A single line always counts. Of several,
+# only those count whose URL ends in `/v`, which means that the minor is a directory such as v1.34. A name such as kubernetes-1.34
+# is weaker evidence, and such a source is then left unchanged, like a mirror for all minors.
 _certain_sources() {
     awk '
         $2 ~ /\/v$/ { certain = certain $0 "\n" }
@@ -65,6 +66,7 @@ _certain_sources() {
 }
 
 # Is the source named like kubernetes-1.28, although its cached index has kubeadm of another minor? Then it is a mirror for all minors.
+# It looks at the first line of `source_urls`.
 _name_is_misleading() {
     local file url minor minors
     read -r file url minor <<END
@@ -77,7 +79,7 @@ END
     [ -n "$minors" ] && [ "$minors" != "${minor#v}" ]
 }
 
-# _cached_kubeadm_versions FILE URL 1.N: print them for that source, without using the network.
+# _cached_kubeadm_versions FILE URL 1.N: print the versions of kubeadm in that source's cached index, without using the network.
 _cached_kubeadm_versions() {
     local repository
     repository=$(sections_with "$2$3" <"$1" | sed -n '1s/^\[\(.*\)\].*/\1/p')
@@ -111,6 +113,9 @@ with_minor() {
     if [ "$family" = apt ]; then apt_with_minor "${source_file##*.}" "$source_url" "$source_minor" "$1"; else _rpm_with_minor "$1"; fi
 }
 
+# _rpm_with_minor v1.N: with_minor for a .repo file. For each line of `source_urls`, awk has the URL up to the minor in `before`,
+# and the same with the current minor in `old`. It replaces `old` in lines that are not comments, but only if match_minor finds
+# that the URL's minor ends there: 1.3 must not match the start of 1.35.
 _rpm_with_minor() {
     URLS=$source_urls awk -v minor="${1#v}" "$awk_match_minor"'
         BEGIN {

@@ -12,14 +12,16 @@
 #   after_switch                      called after the source file was switched to another minor
 #   unpack_binary PACKAGE REVISION    set `unpacked_dir` to a directory that has its usr/bin/PACKAGE
 #   allow_downgrades                  allow downgrades from now on
+# A VERSION is a Kubernetes version, such as 1.35.4, and a REVISION is the full version of a package, such as 1.35.4-1.1.
 
 include kubelet-flags package-family suspension
 
+# the file with the output of the last command that retry_while_locked ran
 manager_output=$UPGRADE_CP_KEEP/packages.out
 fix_package_error="fix the package manager's error above, then apply again"
 fix_repository="make the repository reachable from this node, then apply again"
 fix_missing_version="publish it in the repository (a mirror may lag behind), then apply again"
-# `back` in a rollback
+# `back` in a rollback, and empty in an upgrade
 direction=
 # the version for which all_fetched has succeeded
 fetched_version=
@@ -47,17 +49,20 @@ set_direction() {
 }
 
 # is_newer PACKAGE VERSION: is the installed package of a later Kubernetes version?
+# The sed discards a revision of VERSION itself, which does not count as newer.
 is_newer() {
     is_older "$2" "$(installed_revision "$1" | sed "s/^$2-.*//")"
 }
 
-# An aborted run may have left a newer kubeadm, or a newer kubelet that never ran. Both may be downgraded.
+# allow_replacing_unused_kubeadm VERSION: allow downgrades if the installed kubeadm is newer, as an aborted run may have left it.
 allow_replacing_unused_kubeadm() {
     if is_newer kubeadm "$1"; then
         allow_downgrades
     fi
 }
 
+# allow_replacing_unused_kubelet VERSION: the same for a newer kubelet that was installed but never started. Fails if the running
+# kubelet is newer than VERSION too, or if none is running. Does nothing in a rollback, which already allows downgrades.
 allow_replacing_unused_kubelet() {
     local running
     if [ -n "$direction" ] || ! is_newer kubelet "$1"; then return 0; fi
@@ -107,6 +112,7 @@ record_holds() {
     [ ! -s "$UPGRADE_CP_KEEP/holds" ] || begin_suspension holds restore_holds 2>/dev/null || true
 }
 
+# Restore those holds in the record of record_holds that are no longer in effect, and then delete the record.
 restore_holds() {
     local lost
     [ -e "$UPGRADE_CP_KEEP/holds" ] || return 0

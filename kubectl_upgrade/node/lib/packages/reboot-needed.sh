@@ -9,6 +9,7 @@ containerd_replaced=/run/upgrade-cp-containerd-replaced
 changed_since_boot() {
     local minutes
     [ -d /var/lib/dpkg/info ] || return 0
+    # The age of process 1: the uptime in seconds, minus its start time, which is field 22 of its stat in hundredths of a second.
     minutes=$(awk 'NR == FNR { up = $1; next } { print int((up - $22 / 100) / 60) }' /proc/uptime /proc/1/stat)
     find /var/lib/dpkg/info -cmin "-$minutes" \( -name 'linux-image-*.list' -o -name 'libc6*.list' -o -name 'libssl[0-9]*.list' \
         -o -name systemd.list -o -name 'dbus*.list' -o -name '*-firmware.list' -o -name 'firmware-*.list' -o -name '*-microcode.list' \) |

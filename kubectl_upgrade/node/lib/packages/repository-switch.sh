@@ -2,7 +2,8 @@
 
 include package-family packages
 
-# switch_repository v1.N: the original file is kept in the run's directory.
+# switch_repository v1.N: rewrite the node's source file for Kubernetes to serve this minor. Does nothing if no source has a minor
+# in its URL. The first switch saves the original file as `source` in the run's directory, and its path as `source-path`.
 switch_repository() {
     require_source "$1"
     if [ -z "$source_file" ]; then

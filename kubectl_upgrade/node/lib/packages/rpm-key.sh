@@ -1,12 +1,16 @@
 # Verify and renew the keys that `gpgkey` names for the Kubernetes repository of dnf or zypper. rpm.sh includes this file, and
 # sets `run_sandbox` to the run's sandbox and `sandbox` to the one in use.
+# `gpgkey` is the option of a .repo file that lists the URLs of signing keys. PACKETS is a file with the output of list_packets
+# (openpgp.sh). download_key (key-renewal.sh) sets `key_file` to the downloaded keys, and writes their packets to
+# $key_file.packets.
 
 include key-renewal minor-in-url openpgp packages repository-timeout
 
 # the fix for a failed download, if an expired or unknown key is its probable cause
 fix_download=
 
-# repository_option NAME FILE…: print the words of the first value of this option.
+# repository_option NAME FILE…: print the value of the first `NAME = VALUE` in these INI files, one word per line. Indented lines
+# continue a value. Commas and double quotes separate words, like spaces.
 repository_option() {
     local name="$1"
     shift
@@ -17,7 +21,9 @@ repository_option() {
     '
 }
 
-# Print the package manager's proxy, certificates and credentials as a configuration of curl, because any user can read arguments.
+# Print the package manager's proxy, certificates and credentials as a configuration file for curl, because any user can read a
+# process's arguments. Each `pair` is DNF_OPTION=CURL_OPTION; in the second loop, the left side is the prefix of dnf's `username`
+# and `password`.
 curl_configuration() {
     local pair user
     if [ "$family" = zypper ]; then
@@ -37,13 +43,13 @@ curl_configuration() {
     done
 }
 
-# curl_download URL FILE
+# curl_download URL FILE: download with the package manager's proxy and credentials.
 curl_download() {
     { curl_configuration && echo "url = $1"; } | curl --config - --silent --show-error --fail --location --globoff \
         --connect-timeout "$idle_seconds" --speed-limit 1 --speed-time "$idle_seconds" --output "$2"
 }
 
-# replace_key_url FILE OLD NEW
+# replace_key_url FILE OLD NEW: replace the URL OLD with NEW in this .repo file, as plain text.
 replace_key_url() {
     # shellcheck disable=SC2016 # a program of awk
     replace_file "$1" awk -v old="$2" -v new="$3" \
@@ -68,7 +74,8 @@ is_imported() {
     } | has_all_keys_of "$1"
 }
 
-# configured_key_url URL: print what the node's .repo file had in its place before this run. They can differ only in their minor.
+# configured_key_url URL: print the URL that the node's .repo file had for this key before this run switched it to another minor.
+# That is URL itself if the file has it, or else a word that differs from it only in its minor, or else URL again.
 configured_key_url() {
     local file="$UPGRADE_CP_KEEP/source"
     [ -e "$file" ] || file=$source_file
@@ -81,8 +88,8 @@ configured_key_url() {
     ' "$file"
 }
 
-# is_known_key URL CONFIGURED_URL: does the first have only keys that rpm has imported, or that the second has too? If not, sets
-# `fix_download` to advice on trusting the key.
+# is_known_key URL CONFIGURED_URL: is every key at URL either imported in rpm, or also published at CONFIGURED_URL? If one is
+# neither, sets `fix_download` to advice on trusting the key.
 is_known_key() {
     local packets
     download_key curl_download "$1" || return 1
@@ -94,10 +101,11 @@ run \`rpm --import $(printf '%s\n' "$1" | sed 's#//[^/]*@#//#')\` on this node, 
     return 1
 }
 
-# choose_keys SANDBOX v1.N: the switch to this minor may have changed `gpgkey` to a URL that nobody has reviewed. Replace that with
-# a copy of its keys if the node knows them, and otherwise with the URL that the node has configured. If a key expires soon and
-# another minor has extended it, use a renewed copy, which has no keys besides those of the original. Keys are downloaded to
-# `scratch`, a directory in the sandbox. If one has expired, sets `fix_download` to advice on renewing it.
+# choose_keys SANDBOX v1.N: decide which keys verify this minor's repository, and rewrite `gpgkey` in the sandbox's .repo file.
+#   - The switch to this minor may have changed a URL to one that nobody has reviewed. If the node knows the keys there, use a
+#     local copy of them. Otherwise use the URL that the node has configured.
+#   - If a key expires soon and another minor has extended it, use a renewed copy, which has only the keys of the original.
+# Keys are downloaded to `scratch`, a directory in the sandbox. If one has expired, sets `fix_download` to advice on renewing it.
 choose_keys() {
     local scratch="$run_sandbox/keys" file="$1/repos/kubernetes.repo" configured url published renewed
     for url in $(repository_option gpgkey "$file"); do

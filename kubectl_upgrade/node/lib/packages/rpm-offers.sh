@@ -2,8 +2,8 @@
 
 include package-family repository-timeout time-limits
 
-# query_rpms COMMAND…: the command is dnf or zypper with options. Among its output is `PACKAGE|REVISION` for each kubeadm and
-# kubelet.
+# query_rpms COMMAND…: list the available kubeadm and kubelet packages. COMMAND is dnf or zypper with options. Prints
+# `PACKAGE|REVISION` for each, among other lines that the caller has to filter out.
 query_rpms() {
     if [ "$family" = dnf ]; then
         "$@" --quiet '--setopt=disable_excludes=all,*' repoquery --queryformat '%{name}|%{version}-%{release}\n' kubeadm kubelet
@@ -19,7 +19,9 @@ rpms_listed() {
     query_rpms "$@" 2>/dev/null </dev/null | grep -E '^(kubeadm|kubelet)[|]'
 }
 
-# query_rpm_repository v1.N: like query_apt_repository. The index is not verified here; packages are, when they are downloaded.
+# query_rpm_repository v1.N: download that minor's index to the directory `scratch`. Sets `packages` to its lines of
+# `PACKAGE|REVISION`, and `error` to the last other line of output. Returns 124 after a timeout. The index is not verified here;
+# packages are, when they are downloaded.
 query_rpm_repository() {
     # dnf and zypper retry for minutes despite their own timeouts
     local started seconds=$((2 * idle_seconds * SLOWNESS))

@@ -4,6 +4,7 @@
 
 include minor-in-url
 
+# Print the path of every .repo file, in the directories that `reposdir` configures or else in the default ones.
 repository_files() {
     local configured directory
     if [ "$family" = zypper ]; then
@@ -19,8 +20,11 @@ repository_files() {
     done
 }
 
-# rpm_sources [disabled]: print `FILE URL MINOR` for each URL with a minor, of the enabled or of the disabled repositories. The
-# key's URL counts if it has the same directory `v1.N` as the repository's.
+# rpm_sources [disabled]: print `FILE URL MINOR` for each URL with a minor, of the enabled or of the disabled repositories. URL
+# ends before `1.N`. The key's URL counts if it has the same directory `v1.N` as the repository's. For example:
+#   /etc/yum.repos.d/kubernetes.repo https://pkgs.k8s.io/core:/stable:/v v1.35
+# In awk, `value` has the options of the current [section], `served` is the minor of the URL that was printed last, and
+# `has_directory` says whether that minor is a directory. print_urls(TEXT, WANTED) prints only the minor WANTED, if that is given.
 rpm_sources() {
     local file
     for file in $(repository_files); do
@@ -65,7 +69,7 @@ retired_rpm_sources() {
     done
 }
 
-# sections_with URL: print the sections of the .repo file on stdin that contain it.
+# sections_with URL: read a .repo file from stdin, and print each [section] that contains the URL outside a comment.
 sections_with() {
     URL=$1 awk '
         function end() { if (wanted) printf "%s", text; text = ""; wanted = 0 }
@@ -87,7 +91,8 @@ filter_by_patterns() (
     done
 )
 
-# Print the packages on stdin that are excluded or locked.
+# Read package names from stdin, and print those that are excluded or locked. It looks at `solvable_name: GLOB` in zypper's locks,
+# `exclude=GLOBS` and `excludepkgs=GLOBS` in dnf's configuration, `name = "GLOB"` in the locks of dnf 5, and version locks.
 filter_held() {
     local names
     if [ "$family" = zypper ]; then
@@ -106,7 +111,13 @@ filter_held() {
 dnf4_locks=/etc/dnf/plugins/versionlock.list
 dnf5_locks=/etc/dnf/versionlock.toml
 
-# edit_dnf5_lock PACKAGE SED_COMMAND SED_ARGUMENT…: run the command on the line with the version that the package is locked at.
+# edit_dnf5_lock PACKAGE SED_COMMAND SED_ARGUMENT…: run sed on dnf 5's versionlock.toml, and apply SED_COMMAND to the line with
+# the version that the package is locked at. That is the last of these lines:
+#   name = "kubelet"
+#   [[packages.conditions]]
+#   key = "evr"
+#   comparator = "="
+#   value = "1.35.4-150500.1.1"
 edit_dnf5_lock() {
     local script="/^name = \"$1\"\$/,/^\[\[packages\]\]/ { /^key = \"evr\"/ { n; /^comparator = \"=\"/ { n; $2; }; }; }"
     shift 2

@@ -1,13 +1,17 @@
 # The functions of system-packages.sh for dnf and zypper.
+# `run_sandbox` is a directory with links to the node's .repo files and a cache of its own. dnf and zypper use it once `sandbox`
+# is set to it.
 
 include packages require-space rpm rpm-repository rpm-updates rpm-versions
 
 run_sandbox=$UPGRADE_CP_KEEP/updates
 
+# query_manager ARGUMENT…: run dnf or zypper, and print its output if it succeeds.
 query_manager() {
     run_manager "$@" >/dev/null && cat "$manager_output"
 }
 
+# Build the sandbox from scratch, and download the index of every repository into it.
 refresh_lists() {
     local file
     { rm -rf "$run_sandbox" && mkdir -p "$run_sandbox/repos" "$run_sandbox/packages"; } || fail_to_write "$run_sandbox"
@@ -24,6 +28,8 @@ use_lists() {
     sandbox=$run_sandbox
 }
 
+# Download the packages in `updates`, which has lines of `update NAME OLD NEW`. Then add to `updates` a line for each dependency
+# that was downloaded too, and `removes NAME` for each package that would be removed. Fails if a package to update is on hold.
 download_updates() {
     local name new held
     require_free_space "$UPGRADE_CP_KEEP" "$estimated_bytes" "to download updates"
@@ -44,7 +50,8 @@ download_updates() {
         "put the packages that need them on hold too, or remove these holds, then apply again"
 }
 
-# Skips packages that were put on hold after the download.
+# install_updates LINES: install the downloaded file of each line `update NAME OLD NEW`. Skips packages that were put on hold
+# after the download.
 install_updates() {
     local held files name new
     held=$(printf '%s\n' "$1" | cut -d ' ' -f 2 | filter_held)

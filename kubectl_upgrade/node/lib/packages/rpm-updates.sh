@@ -1,8 +1,13 @@
 # The functions of updates.sh for dnf and zypper. Needs no network. The caller sets `family` to one of them, and defines:
 #   query_manager ARGUMENT…  print the output of dnf or zypper
+# TAKE is `security` or `all`.
 
 include package-family rpm-repository rpm-versions
 
+# rpm_lists_state TAKE: print those of these lines that apply:
+#   release-locked yes   this is Amazon Linux without /etc/dnf/vars/releasever, so its repositories stay at one release
+#   listed SECONDS       the age of the newest cached index
+#   errata no            only security updates are wanted, but no index says which updates those are
 # shellcheck disable=SC2086 # a list of files
 rpm_lists_state() {
     local indexes
@@ -44,6 +49,8 @@ newer_packages() {
     printf '%s\n' "$newer"
 }
 
+# rpm_updates TAKE: print `update NAME OLD NEW` for each update, or `held NAME OLD NEW` if the package is excluded or locked. The
+# Kubernetes packages are left out.
 rpm_updates() {
     local newer held name new word
     newer=$(newer_packages "$1") || return 1

@@ -8,18 +8,21 @@
 #   redownload_to DIRECTORY PACKAGE=REVISION   the same for an installed package
 #   install_offline FILE…                      also downgrades; all repositories are disabled
 #   accept_keys REPOSITORY…                    refresh the system's index of these repositories, and accept their keys
+# A REVISION is a package's VERSION-RELEASE, such as 1.35.4-150500.1.1. A sandbox is a directory with its own repos/ and cache/.
 
 include packages rpm-key rpm-versions file-locks package-family rpm-repository require-space uploaded-key uploads
 
+# `run_sandbox` is where the run's sandbox and the downloaded packages are. `sandbox` is the one that commands currently use.
 run_sandbox=$UPGRADE_CP_KEEP/rpm
 sandbox=
-# has create_sandbox downloaded an index?
+# `yes` once create_sandbox has downloaded an index
 indexed=
 # a prefix for dnf and zypper, such as `timeout 60`
 time_limit=
 # dnf and zypper do not report how much they will write
 estimated_bytes=$((200 << 20))
 
+# There is nothing to do, because download_to and install_offline always accept older packages.
 allow_downgrades() { :; }
 
 # Print who holds the lock of rpm's database. dnf and zypper neither wait for it nor name its holder.
@@ -43,18 +46,20 @@ rpm_is_idle() {
     ! rpm_lock_holder
 }
 
+# installed_revision PACKAGE: print its revision, or nothing if it is missing or an interrupted transaction has left two versions.
 installed_revision() {
     local revisions
     revisions=$(rpm -q --qf '%{VERSION}-%{RELEASE}\n' "$1" 2>/dev/null) || return 0
     [ "$(printf '%s\n' "$revisions" | wc -l)" -gt 1 ] || printf '%s\n' "$revisions"
 }
 
-# query_files FORMAT FILE…
+# query_files FORMAT FILE…: print this --queryformat for each .rpm file.
 query_files() {
     rpm -qp --nosignature --qf "$@" 2>/dev/null
 }
 
-# An interrupted transaction leaves both the old and the new package in rpm's database.
+# Finish an interrupted transaction, which leaves both the old and the new package in rpm's database, by removing the one that was
+# installed first. Fails if the file `transaction` does not list the package, because then this run did not start it.
 # shellcheck disable=SC2086 # lists of words
 recover_transaction() {
     local names package name outdated
@@ -77,7 +82,8 @@ recover_transaction() {
     done
 }
 
-# write_sandbox_source SANDBOX v1.N
+# write_sandbox_source SANDBOX v1.N: write SANDBOX/repos/kubernetes.repo for this minor, from the uploaded repository if there is
+# one, and otherwise from the node's own source.
 write_sandbox_source() {
     mkdir -p "$1/repos" "$run_sandbox/keys" || fail_to_write "$1"
     if uses_uploads; then
@@ -89,7 +95,7 @@ write_sandbox_source() {
     choose_keys "$1" "$2"
 }
 
-# _write_uploaded_source SANDBOX REPOSITORY
+# _write_uploaded_source SANDBOX DIRECTORY: write the .repo file and the key for the uploaded repository in this directory.
 _write_uploaded_source() {
     keys_if_kubelet_is_signed | trust_uploaded_key "$2/repodata/repomd.xml.key" "$1/key.asc" "import it with \`rpm --import\`" || exit 1
     rm -rf "$1/cache"
@@ -97,7 +103,8 @@ _write_uploaded_source() {
         >"$1/repos/kubernetes.repo" || fail_to_write "$1/repos"
 }
 
-# Sets `sandbox` to the run's sandbox, or to nothing if no repository has a Kubernetes minor in its URL.
+# create_sandbox v1.N: build the run's sandbox for this minor, and download its index. Sets `sandbox` to it, or to nothing if no
+# repository has a Kubernetes minor in its URL: then the system's repositories are used.
 create_sandbox() {
     require_source "$1"
     mkdir -p "$run_sandbox/packages" || fail_to_write "$run_sandbox"
@@ -118,6 +125,7 @@ create_sandbox() {
     indexed=yes
 }
 
+# search_revision PACKAGE VERSION: set `revision` to the newest one that is offered for this version (1.35.4), or to nothing.
 search_revision() {
     [ -n "$indexed" ] || create_sandbox "$(minor_of "$2")"
     revision=$(offered_revisions "$1" | grep "^$2-" | rpm_newest)
@@ -139,6 +147,8 @@ all_downloaded() {
     done
 }
 
+# download_packages PACKAGE=REVISION…: download these and their dependencies, and fail if other packages would change too. Only
+# then are the files moved to the paths of package_file, so a file there is complete and accepted.
 download_packages() {
     local new="$run_sandbox/new" files others file
     require_free_space "$UPGRADE_CP_KEEP" "$estimated_bytes" "to download $*"
@@ -174,7 +184,8 @@ unpacked_bytes() {
     for spec; do query_files '%{SIZE}\n' "$(package_file "$spec")"; done | sum_lines
 }
 
-# If a sandbox is in use, sets `sandbox` to another one, for the minor of the installed kubelet.
+# download_installed REVISION: download the package of the installed kubelet, which has this revision, to the current directory.
+# If a sandbox is in use, sets `sandbox` to another one, for the minor of that kubelet.
 download_installed() {
     if uses_uploads && [ ! -e "$uploads/rpm/$(minor_of "$1")/repodata/repomd.xml" ]; then
         return 1
@@ -188,6 +199,8 @@ download_installed() {
     find here -name '*.rpm' -exec mv '{}' "$(basename "$(kubelet_file "$1")")" ';'
 }
 
+# unpack_binary PACKAGE REVISION: extract the package's binary without installing it. Sets `unpacked_dir` to a directory that
+# contains usr/bin/PACKAGE.
 unpack_binary() {
     all_downloaded "$1=$2" || download_packages "$1=$2"
     unpacked_dir=$UPGRADE_CP_KEEP/$1-new
@@ -209,6 +222,8 @@ dependency_files() {
     done
 }
 
+# install_only PACKAGE=REVISION…: download these if necessary, install them with their Kubernetes dependencies, and verify the
+# result.
 install_only() {
     local spec current files
     info "installing $*"
@@ -224,7 +239,8 @@ install_only() {
     done
 }
 
-# install_file FILE…: the file `transaction` names the packages until their installation is complete.
+# install_file FILE…: install these .rpm files, and keep changed configuration files. The file `transaction` names the packages
+# until their installation is complete.
 install_file() {
     local names file
     names=$(query_files '%{NAME}\n' "$@")

@@ -41,7 +41,8 @@ restore_kubelet_file() {
     [ ! -d "${_kubelet_aside%/*}" ] || rmdir "${_kubelet_aside%/*}"
 }
 
-# _kubelet_runs_from PATH: the kubelet is the main process of its unit, or the child of a wrapper script.
+# _kubelet_runs_from PATH: was the running kubelet started from this file? It is the main process of its unit, or the child of a
+# wrapper script.
 _kubelet_runs_from() {
     local main pid
     main=$(kubelet_property MainPID 2>/dev/null)

@@ -4,6 +4,7 @@
 #   download_updates       download the packages in `updates` to the run's directory; may add their dependencies to it
 #   install_updates LINES  install these lines of list_updates without a network
 #   has_update NAME NEW    is this version installed, or a newer one?
+# TAKE is `security` or `all`.
 
 include packages updates
 
@@ -18,6 +19,7 @@ read_update_arguments() {
     record=$UPGRADE_CP_KEEP/updates-$1${2:+-$2}
 }
 
+# Set `family` to the operating system's package manager, and include the libraries that define the functions above for it.
 include_system_manager() {
     find_manager || fail "this node's operating system has no package manager" "make a plan without --os-updates"
     case $family in

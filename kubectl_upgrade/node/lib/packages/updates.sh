@@ -21,6 +21,7 @@ list_updates() {
     if [ "$family" = apt ]; then apt_updates "$1"; else rpm_updates "$1"; fi
 }
 
+# Print the names that the package of this node's container runtime can have.
 runtime_packages() {
     case $(runtime_endpoint) in
         *crio* | *cri-o*) echo 'cri-o' ;;
@@ -36,6 +37,7 @@ manage_containerd_separately() {
 }
 
 # Read the output of list_updates, and print why some of these updates must not be installed unattended.
+# Those are removals, changes to a Kubernetes package, and a new minor version of the container runtime.
 unsafe_updates() {
     awk -v runtime=" $(runtime_packages) " -v kubernetes=" $kubernetes_packages " '
         function minor(version, part) {

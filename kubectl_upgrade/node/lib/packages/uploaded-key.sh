@@ -2,8 +2,9 @@
 
 include key-renewal openpgp uploads
 
-# trust_uploaded_key UPLOADED OUTPUT HOW_TO_ADD: stdin has the node's keys in binary, if any. Write the uploaded key to OUTPUT as
-# text, with the latest expiry date that the node or the upload has. Sets `scratch` for download_key.
+# trust_uploaded_key UPLOADED OUTPUT HOW_TO_ADD: check the key file UPLOADED against the node's own keys, which are on stdin in
+# binary, and write it ASCII-armored to OUTPUT, with the latest expiry date that the node or the upload has. A node without keys
+# accepts any. For an unknown key it fails, with HOW_TO_ADD as part of the advice. Sets `scratch` for download_key.
 trust_uploaded_key() {
     local scratch="$UPGRADE_CP_KEEP/uploaded-key" key newest
     make_empty_directory "$scratch"

@@ -1,10 +1,12 @@
 # The functions of rpm.sh for zypper.
+# The opening comment of rpm.sh gives their arguments.
 
 include packages rpm rpm-key
 
 family=zypper
 
-# Print the system's configuration with another file of locks, so that the locks stay in effect for everybody else.
+# Print the system's zypp.conf, changed to name a lock file that does not exist. Our commands then ignore package locks, which
+# stay in effect for everybody else.
 zypp_configuration() {
     # the default of SUSE's file: a new kernel never replaces the running one
     sed '/^locksfile\.path/d' /etc/zypp/zypp.conf 2>/dev/null ||
@@ -19,7 +21,8 @@ run_manager() {
     retry_while_locked run_zypper "$@"
 }
 
-# Exit codes 102, 103, 106 and 107 are informational.
+# run_zypper ARGUMENT…: run zypper with that configuration. Exit codes 102, 103, 106 and 107 are informational, and count as
+# success.
 run_zypper() {
     local status=0
     # shellcheck disable=SC2086 # words, or none
@@ -27,8 +30,8 @@ run_zypper() {
     case $status in 102 | 103 | 106 | 107) return 0 ;; *) return "$status" ;; esac
 }
 
-# With --gpg-auto-import-keys, zypper trusts whichever key has signed an index. The repository of another minor does not get that
-# trust: the operator has not configured it.
+# Download the index of every repository in use. With --gpg-auto-import-keys, zypper trusts whichever key has signed an index. The
+# Kubernetes sandbox does not get that trust, because the operator has not configured the repository of the new minor.
 refresh_index() {
     if [ "$sandbox" = "$UPGRADE_CP_KEEP/rpm" ]; then
         import_chosen_keys
@@ -53,8 +56,8 @@ redownload_to() {
     run_manager --pkg-cache-dir "$1" install --download-only --force "$2"
 }
 
-# The files were verified when they were downloaded: by their own signature, or by that of the index. Clears `sandbox`, because no
-# repository is used.
+# install_offline FILE…: install these .rpm files without a signature check. They were verified when they were downloaded: by
+# their own signature, or by that of the index. Clears `sandbox`, because no repository is used.
 install_offline() {
     sandbox=
     run_manager --no-refresh --reposd-dir "$run_sandbox/none" --cache-dir "$run_sandbox/cache-of-none" \
@@ -65,5 +68,6 @@ accept_keys() {
     run_manager refresh "$@"
 }
 
+# An installation leaves zypper's locks unchanged, so there is nothing to restore.
 holds_to_restore() { :; }
 reapply_holds() { :; }

@@ -1,5 +1,6 @@
 # Mount an image from containerd's snapshots. `ctr images mount` would do that, but fails in containerd 2.2.0 and 2.2.1
-# (https://github.com/containerd/containerd/issues/12549). Callers have set `endpoint`.
+# (https://github.com/containerd/containerd/issues/12549). The caller sets `endpoint` to the URL of containerd's socket. A view is
+# containerd's term for a read-only snapshot.
 
 include common time-limits
 
@@ -9,13 +10,15 @@ _ctr() {
     report_timeout "$?" 900 ctr
 }
 
-# Print `NAME PLATFORM` for each snapshotter that works.
+# Print `NAME PLATFORM` for each snapshotter that works. ctr prints the columns TYPE, ID, PLATFORMS and STATUS.
 _snapshotters() {
     _ctr plugins ls 2>/dev/null | awk '$1 == "io.containerd.snapshotter.v1" && $4 == "ok" { print $2, $3 }'
 }
 
 # _unpacked_layers DIGEST: print `SNAPSHOTTER CHAIN_ID` wherever that image is unpacked for this node's platform, overlayfs first.
 # containerd's labels for garbage collection lead from an index to its manifests, their configurations, and their top layers.
+# `ctr content ls` prints a blob's digest first, and its labels last, as `KEY=VALUE,KEY=VALUE`. awk follows the labels
+# gc.ref.content.* down to each gc.ref.snapshot.SNAPSHOTTER, and prints `SORT_KEY CONFIG_DIGEST SNAPSHOTTER CHAIN_ID`.
 _unpacked_layers() {
     local architecture config snapshotter layer
     architecture=$(_snapshotters | sed -n 's,.* linux/\([a-z0-9]*\).*,\1,p' | head -n 1)
@@ -68,16 +71,17 @@ mount_containerd_image() {
         return 1
     fi
     unpacked=$(echo "$unpacked" | head -n 1)
-    # The garbage collector may remove the view before it has its label.
+    # Try three times, because the garbage collector may remove the view before it has its label.
     set -- "${unpacked% *}" "${unpacked#* }" "$2"
     mounts=$(_create_view "$@" 2>/dev/null || _create_view "$@" 2>/dev/null || _create_view "$@") || return 1
-    # mount -t TYPE SOURCE TARGET -o OPTIONS
+    # Each line is `mount -t TYPE SOURCE TARGET -o OPTIONS`.
     echo "$mounts" | while read -r _ _ type source _ _ options; do
         mount -t "$type" -o "ro${options:+,$options}" "$source" "$3" || exit 1
     done
 }
 
-# _create_view SNAPSHOTTER LAYER DIRECTORY: print the commands that mount the view.
+# _create_view SNAPSHOTTER LAYER DIRECTORY: create a view of the layer, protect it from garbage collection, and print the commands
+# that mount it at DIRECTORY.
 _create_view() {
     local key mounts
     key=upgrade-cp-$(cat /proc/sys/kernel/random/uuid)

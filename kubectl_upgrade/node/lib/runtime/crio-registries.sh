@@ -1,6 +1,7 @@
 # The registries and mirrors from which CRI-O pulls, according to containers-registries.conf(5).
 
-# Print the files in the order in which they are read. If root has a file of its own, those of the system are ignored.
+# Print the content of the configuration files, in the order in which CRI-O reads them. If root has a file of its own, those of
+# the system are ignored. `awk 1` is cat, but adds a missing final newline.
 _registries_files() {
     local file own=/root/.config/containers/registries.conf
     if [ -e "$own" ]; then
@@ -17,6 +18,9 @@ _registries_files() {
 
 # Print `PREFIX LOCATION INSECURE` for each place from which tags with that prefix are pulled, mirrors first. LOCATION is `-` for a
 # blocked registry. A later table replaces an earlier one with the same prefix.
+# The input is TOML: a [[registry]] table with `prefix`, `location` and `insecure`, followed by any [[registry.mirror]] tables. In
+# awk, value[0, KEY] has the registry's settings and value[N, KEY] those of its Nth mirror; `table` is the number of the one being
+# read. `inside` is true within a registry or its mirrors, and `lines` has the output for each prefix.
 crio_locations() {
     _registries_files | awk '
         function end_registry(    prefix, i) {
@@ -55,6 +59,7 @@ crio_locations() {
 
 # crio_pull_sources FULL_NAME: print `IMAGE INSECURE` for each name under which CRI-O looks for this image, in order. Only the table with
 # the longest matching prefix applies.
+# In awk, `best` is the longest matching prefix so far, and `sources` its output. Without a match, that is the image's own name.
 crio_pull_sources() {
     crio_locations | awk -v image="$1" '
         # Return the length of the part of the name that this prefix matches, or 0.

@@ -1,4 +1,5 @@
 # CRI-O's settings, and the layers of its images.
+# SETTINGS is the output of crio_settings, and STORES that of crio_stores.
 
 include common probe-cache
 
@@ -8,6 +9,8 @@ crio_settings() {
     cached crio-config run_go 5 crio status --socket "${1#unix://}" config 2>/dev/null || _crio_files
 }
 
+# Print the storage settings of storage.conf under the names that CRI-O has for them, and then CRI-O's own configuration files.
+# Each path in the list `additionalimagestores`, which may span lines, becomes `"overlay.imagestore=PATH"`.
 _crio_files() {
     local storage=/etc/containers/storage.conf
     [ -e "$storage" ] || storage=/usr/share/containers/storage.conf
@@ -33,6 +36,7 @@ crio_stores() {
 }
 
 # crio_top_layer STORES IMAGE: print the directory of the image's top layer. Returns 1 if no store has the image.
+# A store's images.json is an array of objects such as `{"id":"…","names":["IMAGE"],"layer":"TOP_LAYER_ID",…}`.
 crio_top_layer() {
     local store top
     for store in $1; do
@@ -69,7 +73,8 @@ mount_crio_image() {
         return 1
     fi
     home=${top%/*} lower=''
-    # relative paths of short symlinks, so that many fit into the mount options
+    # The file `lower` lists the layers below as short symlinks, separated by colons. Their paths are made relative, so that many
+    # fit into the mount options.
     for layer in $(tr : ' ' 2>/dev/null <"$top/lower"); do
         if ! path=$(_in_crio_stores "$1" "$layer"); then
             echo "CRI-O lacks the layer $layer of $2"

@@ -5,8 +5,8 @@ include container-runtime containerd-snapshots crio
 # From util-linux 2.39, mount passes each option to the kernel separately, which limits the list of layers to 255 characters.
 export LIBMOUNT_FORCE_MOUNT2=always
 
-# Sets `crio_image_stores` to CRI-O's image directories; it is empty with containerd. If the images of this node's runtime cannot be
-# mounted, sets `unmountable` to the reason and returns 1.
+# Find out how to mount images on this node; call it before the other functions. Sets `crio_image_stores` to CRI-O's image
+# directories, or to nothing with containerd. If images cannot be mounted, sets `unmountable` to the reason and returns 1.
 find_image_mounter() {
     find_runtime
     crio_image_stores='' unmountable=''

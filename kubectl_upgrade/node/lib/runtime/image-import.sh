@@ -2,8 +2,9 @@
 
 include common container-runtime containerd-settings cri time-limits
 
+# the label with which containerd marks a pinned image
 _runtime_pin=io.cri-containerd.pinned
-# its value is the last Kubernetes version that needed the image
+# the label that marks a pin as ours; its value is the last Kubernetes version that needed the image
 _own_pin=upgrade-cp.pinned-for
 
 _ctr_images() {
@@ -14,7 +15,7 @@ can_import_images() {
     case $endpoint in *containerd*) command -v ctr >/dev/null ;; *) return 1 ;; esac
 }
 
-# _kubelet_sees IMAGE: the CRI plugin learns of an import a moment later.
+# _kubelet_sees IMAGE: is the image visible through the CRI? The CRI plugin learns of an import a moment after ctr does.
 _kubelet_sees() {
     if [ "$client" = ctr ] && curl_reaches_runtime; then
         with_cri "$image_endpoint" 20 cri_has_image "$1" >/dev/null
@@ -23,7 +24,8 @@ _kubelet_sees() {
     fi
 }
 
-# import_image ARCHIVE IMAGE: the archive has only the image's tag.
+# import_image ARCHIVE IMAGE: import an archive, and wait until the kubelet can see the image. The archive names only the tag, so
+# the repository is taken from IMAGE.
 import_image() {
     local snapshotter in_client=''
     snapshotter=$(containerd_settings | sed -n "s/^ *snapshotter *= *[\"']\([a-z0-9.-]\{1,\}\)[\"'].*/\1/p" | head -n 1)
@@ -35,7 +37,8 @@ import_image() {
         retry_for 20 1 _kubelet_sees "$2"
 }
 
-# pin_image IMAGE VERSION: somebody else's pin, such as that of the sandbox image, stays theirs.
+# pin_image IMAGE VERSION: pin the image, and label it as needed by this Kubernetes version. An image that somebody else has
+# pinned, such as the sandbox image, is left alone, so that we never unpin it.
 pin_image() {
     local name listed
     name=$(full_image_name "$1")
@@ -48,7 +51,7 @@ pin_image() {
 unpin_images_before() {
     local name needed_by
     _ctr_images ls 2>/dev/null | sed -n "s/^\([^ ]*\) .*[ ,]$_own_pin=\(v[^, ]*\).*/\1 \2/p" | while read -r name needed_by; do
-        # the runtime may have made it its sandbox image since, and it is tiny
+        # Keep a pause image: it is tiny, and may have become the runtime's sandbox image since it was pinned.
         case $name in */pause:*) continue ;; esac
         if is_older "$needed_by" "$1" && _ctr_images label "$name" "$_runtime_pin=" "$_own_pin=" >/dev/null; then
             echo "${name##*/}"

@@ -1,7 +1,9 @@
 # Find and remove Kubernetes images that are older than those that a node needs. The caller runs find_runtime, and sets `hosts_roots`
 # as registry.sh describes.
 #
-# An image is one line: its ID, then all of its names, and `pinned` if the runtime protects it.
+# An image is one line: its ID, then all of its names, and `pinned` if the runtime protects it. The arguments `ID NAME…` are the
+# words of such a line:
+#   sha256:… registry.k8s.io/etcd:3.6.5-0 registry.k8s.io/etcd@sha256:…
 
 include container-runtime endpoint registry
 
@@ -18,6 +20,8 @@ image_removal_obstacle() {
     esac
 }
 
+# Print one line for each image, or return 1. ctr prints a row for each name, with the digest in the third column. crictl prints a
+# block of `ID:`, `RepoTags:`, `RepoDigests:` and `Pinned:` lines for each image.
 list_images() {
     local listed
     if [ "$client" = ctr ]; then
@@ -50,8 +54,11 @@ used_images() {
     fi
 }
 
-# superseded_images REPOSITORIES NEEDED: filter the images on stdin. Removing an image removes all of its names, so each of them must
-# be in one of REPOSITORIES, and each tag must be a release that is older than every entry of NEEDED (etcd:3.6.5-0) for that component.
+# superseded_images REPOSITORIES NEEDED: read images from stdin, and print those that are older than what the node needs. Both
+# arguments are lists of words, such as registry.k8s.io/etcd and etcd:3.6.5-0. Removing an image removes all of its names, so each
+# name must be in one of REPOSITORIES, and each tag must be a release that is older than every entry of NEEDED for that component.
+# In awk, number() turns a version into an integer for comparisons, and `oldest` has the lowest needed one for each component.
+# `next` rejects the whole image, whereas `continue` skips one of its names.
 superseded_images() {
     awk -v repositories="$1" -v needed="$2" '
         function number(tag,    parts) {
@@ -85,7 +92,7 @@ superseded_images() {
     '
 }
 
-# image_tags ID NAME…
+# image_tags ID NAME…: print the names that have the form REPOSITORY:TAG.
 image_tags() {
     printf '%s\n' "$@" | grep -v -e @ -e '^sha256:' | grep /
 }
@@ -115,8 +122,8 @@ image_has_digest() {
     return 1
 }
 
-# _is_outside_this_node URL: a mirror on one of the node's own addresses, such as Spegel, may serve the very copy that is about to be
-# removed.
+# _is_outside_this_node URL: is this registry known to be on another machine? A mirror on one of the node's own addresses, such as
+# Spegel, may serve the very copy that is about to be removed.
 _is_outside_this_node() {
     local authority="${1#*://}" host
     authority=${authority%%/*}
@@ -131,8 +138,10 @@ _is_outside_this_node() {
     command -v ip >/dev/null && [ -n "${https_proxy-}${HTTPS_PROXY-}${http_proxy-}" ]
 }
 
-# pull_evidence ID NAME…: print `same` if a registry outside this node offers this very image under each of its tags. Otherwise print
-# `different`, or the answer of registry_has. An image that was imported or built on the node may have a tag that a registry has too.
+# pull_evidence ID NAME…: find out whether the image could be pulled again. Prints `same` if a registry outside this node offers
+# this very image under each of its tags, `different` if its digest differs or is not reported, and otherwise the `answer` of
+# registry_has: absent, guarded or unknown. An image that was imported or built on the node may have a tag that a registry has
+# too.
 pull_evidence() {
     local tag digest answer message
     for tag in $(image_tags "$@"); do
@@ -149,7 +158,7 @@ pull_evidence() {
     echo same
 }
 
-# remove_image ID NAME…: containerd keeps the layers until all names are gone.
+# remove_image ID NAME…: remove the image. ctr gets all of its names, because containerd keeps the layers until they are gone.
 remove_image() {
     local id="$1"
     shift

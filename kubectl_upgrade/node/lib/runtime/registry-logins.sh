@@ -1,5 +1,6 @@
 # Whether the container runtime or the kubelet has a login for a registry. No credential is printed or sent anywhere. The caller
 # runs find_runtime, and sets `hosts_roots` as for registry.sh.
+# FULL_NAME is an image's name including its registry (full_image_name).
 
 include common container-runtime containerd-settings kubelet-config registry
 
@@ -32,7 +33,8 @@ _kubelet_login_file() {
     done
 }
 
-# Print the registries of that file. The kubelet does not run Docker's credential helpers, whose entries are empty.
+# Print the registries for which that file has credentials, in entries such as `"HOST":{"auth":"…"}`. The kubelet does not run
+# Docker's credential helpers, whose entries are empty.
 _registries_in_login_file() {
     local file
     file=$(_kubelet_login_file)
@@ -47,8 +49,9 @@ _words_of_credential_providers() {
     find -L "$path" -maxdepth 1 -type f -exec sed 's/#.*//' {} + 2>/dev/null | tr -cs 'A-Za-z0-9*._:/-' '\n'
 }
 
-# kubelet_has_login FULL_NAME: as in the kubelet, a pattern needs the image's port and a prefix of its path, and `*` does not match a
-# dot (pkg/credentialprovider/keyring.go).
+# kubelet_has_login FULL_NAME: does an entry of the kubelet's login file, or a pattern of its credential providers, match the
+# image? As in the kubelet, a pattern needs the image's port and a prefix of its path, and `*` does not match a dot
+# (pkg/credentialprovider/keyring.go).
 kubelet_has_login() {
     {
         _registries_in_login_file

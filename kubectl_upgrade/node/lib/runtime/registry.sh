@@ -3,8 +3,9 @@
 
 include container-runtime containerd-settings crio-registries
 
-# find_hosts_file HOST: set `hosts` to the registry's hosts.toml, and `own_ca` if that has TLS settings. The first directory that
-# exists wins; that of host:5000 may be named host_5000_.
+# find_hosts_file HOST: set `hosts` to the path of the registry's hosts.toml, or to /dev/null if it has none. `own_ca` becomes
+# non-empty if that file sets `ca` or `skip_verify`. The first directory that exists wins; that of host:5000 may be named
+# host_5000_.
 find_hosts_file() {
     local root name escaped="$1"
     case $1 in *:*[0-9]) escaped=${1%:*}_${1##*:}_ ;; esac
@@ -22,6 +23,13 @@ find_hosts_file() {
 # registry_hosts HOST: print the servers that containerd tries, mirrors first, as `URL#NAMESPACE`. URL includes the API's path;
 # NAMESPACE is HOST if the server is a mirror (containerd, docs/hosts.md). containerd asks a server for a tag only if its capabilities
 # include `resolve`, or if it lists none.
+# It reads the file `hosts`, in which the settings of the registry itself come first, followed by a table for each mirror:
+#   server = "https://registry.k8s.io"
+#   [host."https://mirror.example.org"]
+#     capabilities = ["pull", "resolve"]
+# In awk, `below` is true from the first table on. `mirror`, `override` and `listed` are the URL, override_path and capabilities
+# of the current table, and the variables that start with `server` are the same for the top. `in_list` is true while a list of
+# capabilities continues on the next line.
 registry_hosts() {
     awk -v registry="$1" '
         function print_once(url, verbatim, capabilities) {
@@ -67,7 +75,8 @@ may_have_other_mirrors() {
     esac
 }
 
-# registry_curl SECONDS OPTIONS… URL
+# registry_curl SECONDS OPTIONS… URL: run curl with this time limit, and print its errors to stdout. It skips the verification of
+# certificates if `own_ca` is not empty.
 registry_curl() {
     local seconds="$1"
     shift
@@ -76,7 +85,7 @@ registry_curl() {
         --proto =http,https ${own_ca:+--insecure} "$@" 2>&1 </dev/null
 }
 
-# request_manifests SECONDS OPTIONS… URL…
+# request_manifests SECONDS OPTIONS… URL…: send HEAD requests that accept the OCI and Docker types of manifests and indexes.
 request_manifests() {
     registry_curl "$@" --head \
         --header 'Accept: application/vnd.oci.image.index.v1+json' \
@@ -92,6 +101,7 @@ head_manifest() {
 
 # find_manifests REPOSITORY TAG: set `manifest_urls` to a word `SERVER#PATH` for each place where the runtime looks for this manifest, in
 # order, and `own_ca` if one of them has TLS settings.
+# For example: https://registry.k8s.io/v2#etcd/manifests/3.6.5-0. With a slash in place of the #, that is the manifest's URL.
 find_manifests() {
     local hosts=/dev/null server namespace
     manifest_urls='' own_ca=''
@@ -109,7 +119,7 @@ find_manifests() {
     done
 }
 
-# _find_crio_manifests IMAGE: CRI-O tries an insecure registry with HTTPS first, and then with HTTP.
+# _find_crio_manifests IMAGE: find_manifests for CRI-O, which tries an insecure registry with HTTPS first, and then with HTTP.
 _find_crio_manifests() {
     local source insecure host path
     while read -r source insecure; do
@@ -131,8 +141,9 @@ $(crio_pull_sources "$1")
 END
 }
 
-# public_images FULL_NAME…: print those images of the first one's registry that its first server offers without a token. This is the
-# usual case, and one curl for all loads the system's CAs and connects only once. It gives up early: use registry_has for the rest.
+# public_images FULL_NAME…: print those images that can be pulled without a token. It checks only images of the same registry as
+# the first argument, and asks only the first server for each. This is a fast path for the usual case: a single curl loads the
+# system's CAs and connects only once. It gives up early, so use registry_has for every image that it does not print.
 public_images() {
     local registry="${1%%/*}" manifest_urls own_ca first image requested=''
     for image; do
@@ -148,12 +159,13 @@ public_images() {
         awk -v requested="$requested" 'BEGIN { split(requested, images, " ") } $0 == "200" { print images[NR] }'
 }
 
-# challenge_value NAME: print a parameter of the WWW-Authenticate header in `answer`.
+# challenge_value NAME: print a parameter of the header `WWW-Authenticate: Bearer realm="…",service="…",scope="…"` in `answer`.
 challenge_value() {
     printf '%s\n' "$answer" | sed -n "s/^[Ww][Ww][Ww]-[Aa]uthenticate: *[Bb]earer .*$1=\"\([^\"]*\)\".*/\1/p" | tail -n 1
 }
 
-# public_token SECONDS: print the anonymous token that Docker Hub and Harbor require.
+# public_token SECONDS: print the anonymous token that Docker Hub and Harbor require. `answer` has the registry's 401 response,
+# and `url` is the registry's URL.
 public_token() {
     local realm
     realm=$(challenge_value realm)
@@ -166,6 +178,7 @@ public_token() {
 # registry_has REPOSITORY TAG SECONDS [FUNCTION]: does any server have the manifest? If not, sets `message` to their responses, and
 # `answer` to absent, guarded (it needs credentials, which the runtime may have) or unknown. With FUNCTION, only the servers whose URL
 # it accepts are asked.
+# If it succeeds, `answer` has the headers of the response.
 registry_has() {
     local manifest_urls own_ca codes url manifest token code result
     message=

@@ -2,6 +2,7 @@
 
 include container-runtime containerd-settings cri crio
 
+# Print the first line on stdin that is a valid image name. Returns 1 if there is none.
 _first_image() {
     grep -Ex -m 1 '[a-z0-9][A-Za-z0-9._/:@-]{0,254}'
 }
@@ -23,8 +24,9 @@ sandbox_image() {
     fi 2>/dev/null | grep -aEo '"sandboxImage": *"[^"]*"' | cut -d '"' -f 4 | _first_image || configured_sandbox_image
 }
 
-# has_sandbox_image [FUNCTION]: pull the image that the function prints, by default sandbox_image, if it is missing. If that fails, set
-# `why` and `fix`, and return 1. A repair is not held up, because its components may be down already.
+# has_sandbox_image [FUNCTION]: make sure that the runtime has its sandbox image, and pull it if not. FUNCTION prints the image's
+# name, and is sandbox_image by default. If the pull fails, set `why` and `fix` to the error and its advice, and return 1. Always
+# succeeds in a repair, because the components may be down already.
 has_sandbox_image() {
     local endpoint image_endpoint client pull_log image
     if in_repair; then
@@ -50,7 +52,7 @@ has_sandbox_image() {
     return 1
 }
 
-# require_sandbox_image [FUNCTION]
+# require_sandbox_image [FUNCTION]: like has_sandbox_image, but fail the action if the image is missing.
 require_sandbox_image() {
     local why fix
     has_sandbox_image "${1:-sandbox_image}" || fail "$why" "$fix"

@@ -2,7 +2,8 @@
 
 include container-runtime cri probe-cache
 
-# _list_images SECONDS: ListImages has names in fields 1 to 3, the size in 4, and pinned in 8.
+# _list_images SECONDS: print `IMAGE_NUMBER FIELD VALUE` for all images (cri_list). The fields are 1 for the ID, 2 for a tagged
+# name, 3 for a name with a digest, 4 for the size in bytes, and 8 for pinned.
 _list_images() {
     cached cri-images with_cri "$image_endpoint" "$1" cri_list ImageService/ListImages '1|2|3|4|8'
 }
@@ -25,6 +26,7 @@ unused_images_kib() {
     # ListContainers has image_ref in field 5 and image_id in 10.
     containers=$(with_cri "$endpoint" "$1" cri_list RuntimeService/ListContainers '5|10') || return 1
     images=$(_list_images "$1") || return 1
+    # Each line before `images:` ends with the name or ID of an image that is in use. The lines of _list_images follow.
     printf '%s\n' "$(cat /var/lib/upgrade-cp/keep-*/prepared-images-* 2>/dev/null)" "$containers" images: "$images" | awk '
         $0 == "images:" { in_images = 1 }
         !in_images { used[$NF] = 1; next }
