@@ -63,8 +63,8 @@ async def execute(world: World, ready: ReadyPlan, apply_options: ApplyOptions) -
     run: Run | None = None
     held: lock.Holder | None = None
     try:
-        previous_epoch = ready.takeover.epoch if ready.takeover else 0  # each takeover increases a run's epoch
-        run = await open_run(world, ready.plan, journal, apply_options, previous_epoch)
+        takeover_epoch = ready.takeover.epoch if ready.takeover else 0  # each takeover increases a run's epoch
+        run = await open_run(world, ready.plan, journal, apply_options, takeover_epoch)
         held = await _take_lock(run, ready, apply_options)
         apply_options.note_run_acquired()
         outcome = ready.ending or held.ending  # `done` or `aborted`, if an earlier command was interrupted in clean-up

@@ -1,4 +1,9 @@
-"""Decides, without changing any node, whether `apply` starts a run, resumes its own, or takes one over."""
+"""Decides, without changing any node, whether `apply` starts a run, resumes its own, or takes one over.
+
+Start reading at `preflight`. A run holds the *lock*, a Lease in the cluster, and a *fence*, a file on each node that it
+works on. Its *journal* is on the machine that started it; a *takeover* continues the run without that. A *campaign* is
+a run that a scheduler repeats until it is done.
+"""
 
 from dataclasses import dataclass
 from functools import partial
@@ -72,7 +77,10 @@ async def preflight(
 
 
 async def _check_campaign(world: World, plan: Plan, campaign: Campaign) -> ReadyPlan:
-    """The cluster alone decides, and an unfinished run is always taken over, even if this machine has its journal."""
+    """Check the campaign's new or unfinished run.
+
+    Only the cluster's state counts, so an unfinished run is always taken over, even if this machine has its journal.
+    """
     campaign_run = await find_campaign_run(world, plan, campaign)
     try:
         if campaign_run is None:

@@ -1,4 +1,4 @@
-"""Stops the trial or forecast of a `prepare`, for `abort`. It keeps running if its client is killed."""
+"""Stops, for `abort`, a trial or forecast that `prepare` has started. It outlives a client that was killed."""
 
 from collections.abc import Callable
 from functools import partial
@@ -16,7 +16,7 @@ from kubectl_upgrade.world import Machine, World
 
 
 async def abort_prepare(world: World, without: frozenset[str], notify: Callable[[str], None]) -> bool:
-    """Returns whether anything was running. `without`: names of nodes to skip.
+    """Stop it on each control plane that is not named in `without`, and return whether anything was running.
 
     The node keeps its records: a `prepare` that is still attached would start the trial again if they were gone.
     """

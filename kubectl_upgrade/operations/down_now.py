@@ -37,7 +37,10 @@ class DownWorkloads:
     _outdated_at: float = -inf
 
     async def read(self, world: World, run: str, journal: JournalState | None) -> tuple[DownNow, ...] | None:
-        """The longest outage comes first. None if the run has no baseline yet, or it or the pods cannot be read."""
+        """Return the workloads that are down, the longest outage first.
+
+        Returns None if the run has no baseline yet, or if the baseline or the pods cannot be read.
+        """
         began = world.clock.monotonic()
         if began >= self._outdated_at:
             self._down = None

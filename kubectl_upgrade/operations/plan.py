@@ -1,4 +1,9 @@
-"""Gathers the facts, runs the checks and calls the planner: for an upgrade, a maintenance or a rollback."""
+"""Gathers the facts, runs the checks and calls the planner: for an upgrade, a maintenance or a rollback.
+
+Start reading at `check_upgrade`, `plan_upgrade` or `plan_rollback`. `Facts` is what was read from the cluster and its
+nodes, and each `_with_*` function returns its input with more added. A *question* names an additional fact to read on
+the nodes, with its arguments. A *stop* is an intermediate version on the way to the target.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -169,7 +174,7 @@ async def _with_tag_digests(world: World, facts: Facts) -> Facts:
 async def _with_surge(
     world: World, facts: Facts, context: CheckContext, options: Options
 ) -> tuple[Facts, CheckContext, Options]:
-    """Choose the Deployments for `--surge`. AccessError if they may not be listed."""
+    """Choose the Deployments that --surge scales up during a drain. Raises AccessError if they may not be listed."""
     if not options.surge or not context.drained(facts.nodes):
         return facts, context, options
     try:
@@ -216,8 +221,8 @@ async def _gather_for_maintenance(world: World, options: Options, probe_workers:
     objects = await read_replaced_objects(world.cluster) if options.reconfigure else None
     config = await read_kubeadm_config(world.cluster)
     paths = configured_paths_question(config) if options.reconfigure else ()
-    # an expired key of the Kubernetes repository also fails the download of other updates
     updates = options.maintenance and options.maintenance.updates
+    # ask about the Kubernetes repository too, because its expired signing key would fail the download of any update
     key = (offers_question(config.kubernetes_version.line),) if updates else ()
     facts = await gather(
         world,
@@ -308,8 +313,10 @@ async def gather_for_upgrade(
 
 
 def _target_for_drains(current: Version, requested: RequestedVersion, options: Options) -> Version | None:
-    """The version that decides whether the pods to evict are read; None to read them anyway. The newest patch of the
-    current minor drains what the current version would. A soak needs the pods too, to predict whether it tests any.
+    """Return the version from which `gather` decides whether to read the pods to evict, or None to read them anyway.
+
+    For the newest patch of the current minor, the current version gives the same answer. A soak period always needs the
+    pods, to predict whether it tests any.
     """
     if options.maintenance:
         return None

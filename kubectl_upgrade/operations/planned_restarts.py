@@ -28,6 +28,7 @@ async def with_planned_restarts(
     If no plan can be drafted, the context stays as it is. The checks, or the error of the real plan, then say why.
     """
     facts = await ask_for_applications(world.cluster, facts)
+    # only the checks whose results affect the plan's steps
     shaping = run_checks(facts, context, options.waived, only=SHAPING_CHECKS)
     context = _drafted(facts, context, options, make, shaping)
     under_pods = context.restarts_under_pods
@@ -45,6 +46,7 @@ async def with_planned_restarts(
 def _drafted(
     facts: Facts, context: CheckContext, options: Options, make: MakePlan, results: Sequence[CheckResult]
 ) -> CheckContext:
+    """Return the context with the restarts and drains of a draft plan, or unchanged if no plan can be drafted."""
     try:
         draft = make(replace(facts, pods=NOT_ASKED), tuple(results), options)  # pods only matter to its review
     except UpgradeError:

@@ -81,7 +81,9 @@ class Preparation:
     comparisons: dict[str, journal_event.Differences] = field(default_factory=dict)
     """id of a trial that has passed → what the upgrade will change on its node"""
     read: ObjectsRead = field(default_factory=ObjectsRead)
+    """lets a trial skip reading all objects again if the same trial on another node has read them"""
     guard: LoadGuard = field(default_factory=LoadGuard)
+    """keeps the trials from overloading a live API server"""
     test_pods: dict[str, PodStart] = field(default_factory=dict)
     """by node name"""
     disconnected: list[str] = field(default_factory=list)
@@ -108,6 +110,7 @@ class Preparation:
         await self._report_network()
 
     async def _report_network(self) -> None:
+        """If a test pod had no network, fill `disconnected` and print the warnings."""
         if any(start.network_error for start in self.test_pods.values()):
             cluster = self.world.cluster
             nodes = await retry_api(self.world.clock, partial(read_nodes, cluster))
@@ -117,7 +120,7 @@ class Preparation:
                 self.watch(Note(warning))
 
     async def _check_last_node(self) -> None:
-        """Blame the control plane node that was loaded last, if it has not recovered."""
+        """Wait for the last control plane that ran a trial to recover from that load, and record its error if not."""
         node = self.found.get(self.guard.last_node)
         if node and node.error is None and not self.stop.reason:
             try:
@@ -131,6 +134,7 @@ class Preparation:
         return any(other.steps_of(ForecastDrains) and target in targets_of(self.plan, hop, other) for other in later)
 
     async def _prepare(self, hop: Hop, stage: Stage, target: Target) -> None:
+        """Run one stage on one node, unless the node has failed earlier. Its result or error goes into `found`."""
         if isinstance(target, WholeCluster):
             return
         if self.stop.reason:

@@ -1,4 +1,8 @@
-"""Backs up every control plane outside a run, for `backups save`."""
+"""Backs up every control plane outside a run, for `backups save`.
+
+A node watches its API server during the backup, and ends the backup if it causes an overload. If that leaves no backup
+at all, one node takes an *unwatched* backup as a last resort, without that protection.
+"""
 
 import secrets
 from collections.abc import Callable, Iterator, Mapping
@@ -45,7 +49,7 @@ class NodeResult:
     not_saved: list[str] = field(default_factory=list)
     """the parts that the backup lacks"""
     unwatched: bool = False
-    """its backup was the last resort, which the node does not end; the `error` that led to it is kept"""
+    """it was asked for the backup of last resort. The `error` that led to that is kept"""
     copy: Path | None = None
     error: UpgradeError | None = None
 
@@ -141,7 +145,10 @@ class OnDemandBackup:
         return await read_member_health(self.world.nodes, self.world.clock, machines)
 
     def _best_first(self, health: Mapping[str, MemberHealth]) -> list[OpenNode]:
-        """Unhealthy nodes come last, because their backups may hang. Followers precede etcd's leader."""
+        """Return the nodes in the order of their backups: etcd's followers, its leader, then the unhealthy ones.
+
+        The backup of an unhealthy node may hang.
+        """
 
         def rank(name: str) -> tuple[bool, int, bool, str]:
             return not health[name].reachable, len(health[name].problems), health[name].is_leader, name
@@ -160,7 +167,10 @@ class OnDemandBackup:
                 self.notify(f"no backup is taken as a last resort: {error.message}")
 
     async def _back_up_unwatched(self, action: Action, before: Mapping[str, MemberHealth]) -> None:
-        """The last resort may take its member down, so every member must first be as healthy as it was."""
+        """Take the backup of last resort on the healthiest node.
+
+        It may take that etcd member down, so every member must first be as healthy as it was `before` the backups.
+        """
         health = dict(before)
 
         async def new_problem() -> str | None:

@@ -1,7 +1,8 @@
-"""Runs actions on nodes while no run holds the lock. Their fence has lower priority than that of any run.
+"""Runs actions, our scripts on nodes, for the commands that work between runs, such as `prepare` and `backups`.
 
-All commands that work between runs share that fence. Their actions take turns on a node, and the first command to
-finish releases the node, so the others may have to fence it again.
+A node accepts an action only from the holder of its *fence*, a file there. These commands all share one fence, which
+has lower priority than that of any run. Their actions take turns on a node, and the first command to finish removes the
+fence, so the others may have to set it again.
 """
 
 from collections.abc import Awaitable, Callable
@@ -94,6 +95,8 @@ class OpenNode:
 
 
 async def _fence(world: World, machine: Machine) -> None:
+    """Install the scripts on the node, and set the shared fence."""
+
     async def attempt() -> None:
         await world.nodes.install(machine)
         await world.nodes.raise_fence(machine, FENCE)

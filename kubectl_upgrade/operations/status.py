@@ -1,4 +1,8 @@
-"""Find out what a run is doing: from the API server and the nodes, or from the nodes alone if it is down."""
+"""Finds out what a run is doing: from the API server and the nodes, or from the nodes alone if it is down.
+
+A run leaves three traces: its *lock*, a Lease in the cluster; its *fence*, a file on each node that it works on; and
+its *journal*, on the operator's machine. Start reading at `status_of`.
+"""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -217,9 +221,7 @@ async def status_from_fences(world: World, machines: Sequence[Machine], file: st
 
 
 async def _left_on_workers(world: World, nodes: Sequence[NodeObject]) -> dict[str, Maybe[HostFacts]]:
-    """Workers that still have the fence of a run that was ended without them. In big clusters only a sample is
-    asked.
-    """
+    """Find the workers that still have the fence of an ended run. In a large cluster, only a sample is asked."""
     workers = [n for n in nodes if not n.control_plane and not n.windows and n.internal_ip]
     asked = workers if len(workers) <= MANY_WORKERS else sample(workers)
     hosts = await probe_hosts(world.nodes, [Machine(node.name, node.internal_ip) for node in asked], _FACTS)
@@ -227,6 +229,7 @@ async def _left_on_workers(world: World, nodes: Sequence[NodeObject]) -> dict[st
 
 
 def _fences(hosts: Mapping[str, Maybe[HostFacts]]) -> list[RunRecord]:
+    """Return the records of the nodes that some run has fenced."""
     records = [host.run for host in hosts.values() if isinstance(host, HostFacts)]
     return [record for record in records if isinstance(record, RunRecord) and record.run]
 
@@ -244,10 +247,12 @@ def _own_journal(
 
 
 def _is_relevant(node: NodeObject) -> bool:
+    """Whether `status` shows this node: it is a control plane, or a run has labelled or cordoned it."""
     return node.control_plane or RUN_LABEL in node.labels or CORDON_ANNOTATION in node.annotations
 
 
 def _known_plan(known: Sequence[KnownRun], api: str) -> Plan:
+    """Return the plan of this machine's only unfinished run, or raise an error. `api` is why the API is unavailable."""
     plans = [plan for run in known if (plan := JournalState.of(run.entries).plan)]
     if len(plans) != 1:
         raise unknown_nodes(api, len(plans))
@@ -270,6 +275,7 @@ def _open_steps(held: lock.Holder | None, own: Sequence[KnownRun]) -> dict[str, 
 
 
 def _doing(step: str, *, answers: bool) -> str:
+    """Describe a step that has no action to show, which is a hook or a reboot. Returns "" for any other."""
     if step in {moment.NAME for moment in MOMENTS}:
         return f"at the hook {step}, which runs on the operator's machine"
     if step in STEPS and issubclass(STEPS[step], RebootStep) and not answers:

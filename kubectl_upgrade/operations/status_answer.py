@@ -88,7 +88,7 @@ async def answer_of(world: World, evidence: Evidence) -> Answer:
 
 
 def _last_apply(evidence: Evidence) -> LastApply:
-    """The journal also has a stop that could not be written to the lock."""
+    """Return how the last apply ended, from the lock if possible. Otherwise the local journal may have recorded it."""
     held = evidence.held
     if held and held.last_apply and held.last_apply.state != "running":
         return held.last_apply
@@ -99,7 +99,10 @@ def _last_apply(evidence: Evidence) -> LastApply:
 
 
 async def _without_stop(world: World, evidence: Evidence) -> Answer:
-    """A client that is killed records nothing, so only a recent write proves that it is running."""
+    """Decide between `running` and `unknown` for an apply that has recorded no stop.
+
+    A client that is killed records nothing, so only a recent write proves that it is running.
+    """
     held = evidence.held
     if held is None:
         why = "the run holds nodes, but no lock" if evidence.api_answers else "the lock cannot be read without the API"
@@ -115,14 +118,17 @@ async def _without_stop(world: World, evidence: Evidence) -> Answer:
 
 
 async def _last_seen(world: World) -> datetime | None:
-    """None if the plan has no availability probe, or its Lease cannot be read."""
+    """Return when apply last renewed its availability probe's Lease, or None if that is missing or unreadable."""
     with suppress(ApiError, KeyError, TypeError, ValueError):
         return datetime.fromisoformat((await world.cluster.get(PROBE_PATH))["spec"]["renewTime"])
     return None
 
 
 def _progress(evidence: Evidence) -> lock.Progress | None:
-    """The lock may lack the last node of a killed client, and a new journal the nodes before its takeover."""
+    """Return how many nodes are done, from the lock or the journal, whichever counts more.
+
+    The lock may lack the last node of a killed client, and a new journal lacks the nodes before its takeover.
+    """
     known = [evidence.held.progress] if evidence.held and evidence.held.progress else []
     if evidence.journal and evidence.plan:
         targets = last_changes(evidence.plan)
@@ -131,6 +137,7 @@ def _progress(evidence: Evidence) -> lock.Progress | None:
 
 
 def _advice(evidence: Evidence, state: State, *, resumable: bool) -> tuple[str, ...]:
+    """Return the commands that follow, continue or end the run, each with its purpose."""
     own = evidence.journal.last_apply.command if evidence.journal else None
     command = (
         evidence.held.command_to_continue(own) if evidence.held else own or ApplyCommand(take_over=evidence.run[:8])

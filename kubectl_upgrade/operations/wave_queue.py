@@ -1,4 +1,8 @@
-"""Decides which cluster of a wave starts next, and when no more may start."""
+"""Decides which cluster of a wave starts next, and when no more may start.
+
+A *wave* is a set of clusters, each with its own plan, that one command upgrades. A *campaign* is the name, from
+--campaign, under which their runs record their state; its pauses and failures continue only after an approval.
+"""
 
 from collections import deque
 from collections.abc import Collection, Mapping
@@ -7,8 +11,10 @@ from dataclasses import replace
 from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 
-# These runs may have left a node drained, so they continue even after too many failures. An outage may be over.
+# Clusters in these states start first, even after too many failures. A running or failed run may have left a node
+# drained, and an application's outage may be over by now.
 _URGENT = ("running", "failed", "outage")
+# if an apply ends in one of these states, it has not continued the cluster's unfinished run successfully
 _NOT_RESUMED = {"failed", "blocked", "unreachable", "stale", "invalid"}
 
 
@@ -74,7 +80,7 @@ class WaveQueue:
 
 
 def _rank(cluster: ClusterState) -> tuple[bool, int]:
-    """Unfinished runs come first, and closed windows last, as they may open meanwhile.
+    """Return the queue's sort key: unfinished runs come first, and closed windows last, as they may open meanwhile.
 
     An unreachable cluster keeps its place among those that have not started. If it is only rebooting in an interrupted
     run, it started before them, and so comes before them again.

@@ -1,4 +1,8 @@
-"""How far one cluster of a wave is with its plan, read from the cluster alone."""
+"""Reads how far one cluster is with its plan, from that cluster alone.
+
+This serves a *wave*: a set of clusters that one command upgrades. A *campaign* is the name, from --campaign, under
+which their runs record their state.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -38,6 +42,7 @@ async def cluster_state(world: World, plan: Plan, campaign: str = "") -> Cluster
 
 
 async def _from_api(world: World, plan: Plan, campaign: str) -> ClusterState:
+    """Read the state that a campaign has recorded. Without a campaign, derive it from the lock and the kubelets."""
     recorded = await read_campaign_state(world, plan, campaign)
     nodes = await retry_api(world.clock, lambda: read_nodes(world.cluster), STATUS_SECONDS)
     cluster = replace(
@@ -72,6 +77,6 @@ def _has_reached_target(plan: Plan, nodes: Sequence[NodeObject]) -> bool:
 
 
 async def _run_in_fences(world: World, plan: Plan) -> str:
-    """The run that holds a control plane. It may be the reason why the API server does not answer."""
+    """Return the ID of the run that has claimed a control plane, or "" for none. It may be why the API is down."""
     records = await available_run_records(world, [machine(node) for node in plan.control_planes])
     return next((record.run for record in records.values() if record.run not in {"", PREPARE_RUN_ID}), "")

@@ -1,4 +1,7 @@
-"""Reads what the kubeconfig and the state directory know about a cluster whose API is down."""
+"""Reads what the kubeconfig and the state directory know about a cluster whose API is down.
+
+The result is a `Leads`: the CA, server and node addresses from which a repair starts its search for nodes.
+"""
 
 import ssl
 from contextlib import suppress
@@ -42,7 +45,10 @@ def from_kubeconfig(options: KubernetesOptions) -> Leads:
 
 
 def with_known_nodes(leads: Leads) -> Leads:
-    """Add the nodes that the last command has seen, and those of a later run, whose plan may come from elsewhere."""
+    """Return `leads` with the nodes that the last command on this machine has seen.
+
+    The nodes in the plan of any later run are added, because that plan may have been created on another machine.
+    """
     state = DirectoryState(default_root())
     for ca_hash in sorted(leads.ca_hashes):
         if saved := state.remembered_nodes(ca_hash):

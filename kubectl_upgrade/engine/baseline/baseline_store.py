@@ -1,6 +1,7 @@
 """Keeps a run's health baseline in its journal, and in a Lease for a client that takes over without the journal.
 
-The Lease also has the run's outages. Neither is in the lock, because that is read before every change.
+The *baseline* says how healthy each workload was before the run. Its Lease also has the run's outages. It is separate
+from the run's lock, another Lease, because that one is read before every change.
 """
 
 import zlib
@@ -33,6 +34,8 @@ _LONGEST_SNAPSHOT = 125_000
 
 
 class _Entry(msgspec.Struct, array_like=True):
+    """The stored form of a workload and its `BaselineEntry`."""
+
     kind: str
     name: str
     replicas: int
@@ -40,7 +43,7 @@ class _Entry(msgspec.Struct, array_like=True):
     nodes: list[int]
     """positions in the list of nodes, delta-encoded so that they compress well"""
     moved_after: float | None = -1
-    """if it is missing, the run answers for all pods"""
+    """pods created after this time replace evicted ones. The default makes the run responsible for all pods"""
     unrelated: int = 0
     unrelated_pods: list[str] = []
     everywhere: bool = False
@@ -48,6 +51,8 @@ class _Entry(msgspec.Struct, array_like=True):
 
 
 class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
+    """The stored form of a `Baseline`."""
+
     nodes: list[str]
     workloads: list[_Entry]
     ignored: list[str]
@@ -63,6 +68,8 @@ class _Stored(msgspec.Struct, rename="camel", omit_defaults=True):
 
 @dataclass(slots=True)
 class _InLease:
+    """The outages that this client has last written to the Lease."""
+
     outages: dict[tuple[str, str], list[Span]] = field(default_factory=dict)
 
 
@@ -94,7 +101,7 @@ def encode_baseline(baseline: Baseline) -> str:
 
 
 def decode_baseline(text: str) -> Baseline | None:
-    """None if the text is not a baseline."""
+    """Decode the text from `encode_baseline`, or return None if it is invalid."""
     try:
         stored = msgspec.json.decode(snapshot_store.unpack(text), type=_Stored)
         served = {
@@ -136,7 +143,10 @@ async def load(run: Run) -> Baseline | None:
 
 
 async def read_lease(cluster: Cluster, run_id: str, api_ahead: float = 0) -> tuple[Baseline | None, Downtime]:
-    """What the run's clients have shared, if anything. `api_ahead`: how far the API servers' clock is ahead of ours."""
+    """Read the baseline and the outages from the Lease. They are None and empty unless it belongs to this run.
+
+    `api_ahead` is the number of seconds by which the API servers' clock is ahead of ours.
+    """
     try:
         annotations = (await cluster.get(BASELINE_PATH))["metadata"].get("annotations") or {}
     except ApiError as error:
@@ -166,6 +176,7 @@ async def save(run: Run, baseline: Baseline) -> None:
     if text != run.history.baseline:
         await run.history.record(journal_event.Baseline(baseline=text))
     shared = baseline
+    # If it does not fit into the Lease, shorten the snapshot, and then drop the smallest workloads.
     if len(text) > _LONGEST:
         shared = replace(shared, before=snapshot_store.shorten_snapshot(shared.before, _LONGEST_SNAPSHOT))
         text = encode_baseline(shared)

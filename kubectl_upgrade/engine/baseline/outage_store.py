@@ -24,7 +24,10 @@ class _Stored(msgspec.Struct):
 
 
 def encode_outages(downtime: Downtime, now: float, api_ahead: float) -> str:
-    """If not all fit, the ongoing and the longest ones are kept."""
+    """Encode the outages as compressed JSON in Base64. If not all fit, the ongoing and the longest ones are kept.
+
+    `api_ahead` is the number of seconds by which the API servers' clock is ahead of ours.
+    """
     outages = downtime.outages
     worst = sorted(filter(outages.get, outages), key=lambda key: sum(since - until for since, until in outages[key]))
     while True:
@@ -36,7 +39,10 @@ def encode_outages(downtime: Downtime, now: float, api_ahead: float) -> str:
 
 
 def decode_outages(text: str, api_ahead: float) -> Downtime:
-    """Empty if the text has none. Names become part of requests, and anyone who can write the Lease chooses them."""
+    """Decode the text from `encode_outages`. The result is empty if the text is invalid.
+
+    Names are validated, because they become part of requests, and anyone who can write the Lease chooses them.
+    """
     try:
         stored = msgspec.json.decode(unpack(text), type=_Stored)
     except ValueError, zlib.error, msgspec.MsgspecError:

@@ -1,4 +1,7 @@
-"""Encodes the snapshot from before a run. It is stored with the health baseline, so it survives a takeover."""
+"""Encodes the *snapshot*: the state of workloads and nodes before a run, with which its result is compared.
+
+It is stored with the health baseline, so it survives a takeover.
+"""
 
 import zlib
 from base64 import b64decode, b64encode
@@ -26,6 +29,8 @@ _TOO_LARGE = "the earlier ones did not fit into the Lease from which this client
 
 
 class _Stored(msgspec.Struct):
+    """The stored form of a `Snapshot`, which documents the fields. `boots` also serves as the list of nodes."""
+
     states: list[tuple[Subject, int, int, int, bool, str, int]]
     boots: dict[str, str]
     present: list[tuple[Subject, list[int]]]
@@ -144,7 +149,10 @@ def shorten_snapshot(text: str, longest: int) -> str:
 
 
 def distances_of(nodes: Iterable[str], position: Mapping[str, int]) -> list[int]:
-    """The positions of these nodes, delta-encoded so that they compress well."""
+    """Return the positions of these nodes, each as the distance from the previous one, which compresses well.
+
+    For example, the positions 2, 3 and 7 become `[2, 1, 4]`.
+    """
     positions = sorted(position[node] for node in nodes if node in position)
     return [index - before for before, index in pairwise([0, *positions])]
 

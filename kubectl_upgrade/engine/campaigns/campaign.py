@@ -1,4 +1,8 @@
-"""Reads a plan's state in a campaign from the cluster alone, and decides whether `apply` has anything to do."""
+"""Reads a plan's state in a campaign from the cluster alone, and decides whether `apply` has anything to do.
+
+A *campaign* is a named round of unattended upgrades, in which a scheduler can safely repeat the same `apply`. An
+unfinished run keeps its state in the cluster's *lock*, a Lease. A finished one leaves a `Result` in another Lease.
+"""
 
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -126,6 +130,7 @@ async def find_campaign_run(world: World, plan: Plan, campaign: Campaign) -> Cam
     if held is not None and held.campaign is not None and _belongs_to(held, plan, campaign.name):
         if held.campaign.state == "waiting":
             _require_open(world, _window_at(plan, held.campaign.at))
+        # called only to raise a recorded pause or failure that is not approved
         held.campaign.resumed(campaign)
         return CampaignRun(held.run, redundant=result is not None and result.run != held.run)
     if result is not None:
@@ -155,12 +160,16 @@ async def error_for_finished_run(world: World, plan: Plan, result: Result, campa
 
 
 def _belongs_to(held: lock.Holder, plan: Plan, name: str) -> bool:
+    """Whether the lock's run has this plan and is still driven by the campaign `name`, or by any if that is empty."""
     own = held.campaign
     return own is not None and own.state != "manual" and name in {own.name, ""} and held.plan == digest(plan)
 
 
 async def _read(world: World, plan: Plan, name: str, limit: float) -> tuple[lock.Holder | None, Result | None]:
-    """The lock is read first: a run writes its result before it releases the lock, so one of the two is seen."""
+    """Read the lock and the plan's result, with retries for up to `limit` seconds.
+
+    The lock is read first: a run writes its result before it releases the lock, so one of the two is seen.
+    """
 
     async def read() -> tuple[lock.Holder | None, Result | None]:
         require_planned_cluster(plan, (await world.cluster.get(NAMESPACE))["metadata"]["uid"])
@@ -194,6 +203,7 @@ async def _read_when_api_returns(world: World, plan: Plan, name: str) -> tuple[l
 
 
 async def _fencing_run(world: World, plan: Plan) -> str:
+    """Return the ID of the run that has fenced a control plane, or "" if there is none or that cannot be read."""
     try:
         records = await run_records(world, plan)
     except AccessError:
@@ -230,6 +240,7 @@ def _window_at(plan: Plan, at: str) -> Window | None:
 
 
 def _opens(world: World, window: Window | None) -> datetime | None:
+    """Return when the window opens next, or None if it is open now or there is no window."""
     now = world.clock.now()
     return window.opens(now) if window is not None and window.closes(now) is None else None
 

@@ -82,7 +82,10 @@ async def _try_update(cluster: Cluster, change: Callable[[list[Result]], list[Re
 
 
 def _parse(lease: Json | None) -> list[Result]:
-    """PlanError if the Lease is damaged: reading it as empty could reboot every node a second time."""
+    """Return the results in the Lease, oldest first.
+
+    Raises PlanError if it is damaged, because reading it as empty could reboot every node a second time.
+    """
     if lease is None:
         return []
     try:

@@ -129,6 +129,7 @@ async def _plan_of_run(world: World, history: History, plan: Plan | None) -> Pla
 async def _end_foreign_run(
     world: World, apply_options: ApplyOptions, without: frozenset[str], wanted: str, plan: Plan | None
 ) -> None:
+    """Take over the run whose ID begins with `wanted`, which another machine has started, and abort it."""
     if plan is None:
         raise UsageError(
             "aborting a run from another machine requires its plan",
@@ -210,7 +211,10 @@ async def abort_run(run: Run, without: frozenset[str]) -> None:
 
 
 async def _require_idle(run: Run, unfinished: set[str], target: NodeTarget) -> None:
-    """Also add the node's name to `unfinished` if the replacement of its components was interrupted."""
+    """Raise StepError if an action is running on the node. A trial or a forecast is stopped instead.
+
+    Also adds the node's name to the caller's set `unfinished` if the replacement of its components was interrupted.
+    """
     try:
         record = await _record_of(run, target)
     except StepError:
@@ -243,6 +247,7 @@ async def _record_of(run: Run, target: NodeTarget) -> RunRecord:
 
 
 async def _restore_node(run: Run, without: frozenset[str], target: NodeTarget) -> None:
+    """Point the node's kubelet back at its own API server if necessary, then remove the run's cordon and label."""
     if target.name not in without:
         await return_kubelet(run, target)
     elif manual_undo(run, target):

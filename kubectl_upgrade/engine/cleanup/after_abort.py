@@ -160,7 +160,7 @@ def _not_started(seen: _ClusterState, node: NodeObject) -> Iterator[str]:
 
 
 def _next_commands(plan: Plan, seen: _ClusterState, without: Collection[str]) -> Iterator[str]:
-    """The commands that bring the whole cluster to one version: the newer version of the run, or the older one."""
+    """Yield the commands that take the whole cluster to one version: the newer version of the run, or the older one."""
     skipped = [node.name for node in seen.nodes if node.name in without and not node.control_plane]
     again = plan_again(plan, reached=min(seen.servers.values()), exclude=skipped)
     if plan.is_maintenance:

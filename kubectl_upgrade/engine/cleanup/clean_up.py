@@ -103,10 +103,11 @@ async def _has_just_left(run: Run, target: NodeTarget) -> bool:
 
 
 async def _returns_or_leaves(run: Run, target: NodeTarget) -> bool:
-    """Whether a worker that may be rebooting or shutting down has come back or left after a wait. An abort never waits.
+    """Wait for an unreachable worker that may be rebooting or shutting down. Returns whether it is back or deleted.
 
     A cloud controller only deletes a Node when its machine has shut down, which can take minutes.
     """
+    # an abort has no final health comparison, and does not wait
     if not isinstance(target, Worker) or run.history.health is None:
         return False
     return await wait_while_not_ready(run, target.name, _SHUTDOWN_SECONDS)
@@ -172,14 +173,14 @@ async def remove_marks(run: Run, target: NodeTarget) -> None:
 
 
 async def remove_marks_of_absent(run: Run, absent: frozenset[str]) -> None:
-    """Do the same for skipped workers that are still in the cluster. `absent`: uids of the skipped ones."""
+    """Remove the run's cordon and label from the skipped workers, given by uid, that are still in the cluster."""
     if absent:
         nodes = await run.api(lambda: read_nodes(run.world.cluster))
         await _remove_marks_of(run, (t for t in node_targets(run.plan) if t.uid in absent), nodes)
 
 
 async def remove_marks_of_skipped(run: Run, target: Target) -> None:
-    """Do the same for a worker that was skipped after the run had started it."""
+    """Remove the run's cordon and label from a worker that was skipped after the run had started it."""
     if not isinstance(target, Worker):
         return
     path = f"/api/v1/nodes/{target.name}"
@@ -191,7 +192,10 @@ async def remove_marks_of_skipped(run: Run, target: Target) -> None:
 
 
 async def _remove_marks_of(run: Run, targets: Iterable[NodeTarget], nodes: Iterable[NodeObject]) -> None:
-    """Nodes are compared by uid: another machine may have taken the name."""
+    """Call `remove_marks` for the targets whose Node this run has marked.
+
+    They match by uid, as a name can be reused.
+    """
     ours = {node.uid for node in nodes if worked_on(node, run.short_id)}
     for target in targets:
         if target.uid in ours:

@@ -39,9 +39,10 @@ _VIA_OWN = KubeletViaOwnApiserver()
 
 
 async def return_kubelet(run: Run, target: NodeTarget) -> None:
-    """Revert kubelet-via-endpoint on the node, if it was started there and has not been reverted yet.
+    """Point a control plane's kubelet back at its own API server, if the run has left it at the cluster's endpoint.
 
-    Raises StepError if the kubelet does not become healthy. The abort can then be repeated.
+    That reverts the step kubelet-via-endpoint. Raises StepError if the kubelet does not become healthy. The abort can
+    then be repeated.
     """
     if not isinstance(target, ControlPlane):
         return
@@ -114,7 +115,10 @@ def _has_succeeded(host: HostFacts, stem: str) -> bool:
 
 
 def undo_runner(run: Run, target: NodeTarget, host: HostFacts, action: str) -> ActionRunner:
-    """Prepare to run the action. `host` has the fact `run`, by which a repeated abort finds its earlier attempt."""
+    """Return a runner for an action of `abort`.
+
+    `host` has the node's records, so a repeated abort finds its attempt.
+    """
     step_id = StepId("abort", "abort", target.name, action)
     return ActionRunner(
         nodes=run.world.nodes,
@@ -263,5 +267,6 @@ async def release_skipped_rollouts(run: Run, absent: frozenset[str]) -> None:
 
 
 async def _remove_rollout_label(run: Run, entry: MachineDeployment | ClusterTopology) -> bool:
+    """Remove this run's label from a Cluster API object, and return whether it had one."""
     target = Managed.of(entry)
     return await managed_object.forget(step_context(run, target, StepId("abort", "abort", target.name, "forget")))

@@ -63,6 +63,7 @@ async def wait_for_capacity(run: Run, worker: Worker, stage: Stage, *, disrupted
 
 
 def _missing_capacity(down: Sequence[str], worker: Worker, max_unavailable: int) -> str | None:
+    """Say that the nodes that are `down` use up maxUnavailable, or return None if they do not."""
     if len(down) < max_unavailable:
         return None
     return (
@@ -99,7 +100,10 @@ def node_of(worker: Worker, nodes: Sequence[NodeObject]) -> NodeObject | None:
 
 
 def _down(run: Run, worker: Worker, nodes: Sequence[NodeObject], *, disrupted: bool) -> list[str]:
-    """Names of the pool's nodes that are down, except those that this run is working on."""
+    """Return the names of the pool's nodes that count as unavailable, except those that this run is working on.
+
+    If the `worker` that wants to start is `disrupted` and still down, only other nodes that are not Ready count.
+    """
     watch_nodes(run, (node for node in nodes if node.cordoned or not node.ready))
     disrupted = disrupted and is_down(run, worker, nodes)
     excused = run.working_on | ({worker.name} if disrupted else set())

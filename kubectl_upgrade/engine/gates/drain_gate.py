@@ -43,7 +43,10 @@ async def turn_to_drain(call: StepCall[DrainNode]) -> AsyncIterator[None]:
 
 
 async def require_drain_allowed(call: StepCall[Step]) -> None:
-    """Raise StoppedError if the window or the drain limit forbids a worker's drain. Time has passed since its gate."""
+    """Raise StoppedError if the maintenance window or the stage's drainLimitSeconds forbids a worker's drain.
+
+    Both were checked before the worker started, but its earlier steps have taken time since.
+    """
     run, (hop, stage, target) = call.run, call.stage_target
     if isinstance(target, Worker) and not await is_drained(run, hop, stage, target):
         require_worker_window(run, hop, stage, extension=await declared_extension(run, stage, target.name))
@@ -51,15 +54,16 @@ async def require_drain_allowed(call: StepCall[Step]) -> None:
 
 
 async def is_drained(run: Run, hop: Hop, stage: Stage, worker: Worker) -> bool:
-    """Whether this run has drained the worker and it is still cordoned; without a drain, whether it is disrupted.
+    """Whether this run has drained the worker, and it is still cordoned.
 
-    After a takeover the journal may lack the drain, so any disrupted worker that is cordoned counts.
+    In a stage without a drain, the result is whether the run has disrupted the worker. After a takeover the journal may
+    lack the drain, so any disrupted worker that is cordoned counts.
     """
     stage_target = StageTarget(hop, stage, worker)
     drains = {str(stage_target.id_of(planned)) for planned in stage.steps if isinstance(planned.step, DrainNode)}
     if drains:
         finished = drains <= run.history.steps_done
-        if not finished and run.fence.epoch == 1:
+        if not finished and run.fence.epoch == 1:  # no takeover, so the journal is complete
             return False
         if not any(node.uid == worker.uid and node.cordoned for node in await run.api(run.node_list.fresh)):
             return False

@@ -23,7 +23,12 @@ _POLL_SECONDS = 1.0
 
 @dataclass(slots=True)
 class DrainTurns:
-    """A node has a PodDisruptionBudget to itself until its drain ends, and an operator until it is uncordoned."""
+    """Decides which drains have to wait for others. There are two reasons to wait.
+
+    Two drains do not overlap if together they need more disruptions than a PodDisruptionBudget (PDB) allows. And if an
+    application's operator manages a PDB, it may not release two nodes at once, so the second one waits until the first
+    is uncordoned.
+    """
 
     _needs: dict[str, Needs] = field(default_factory=dict)
     _draining: set[str] = field(default_factory=set)
@@ -79,7 +84,10 @@ class DrainTurns:
         return ""
 
     async def _read_needs(self, run: Run, name: str) -> Needs:
-        """Empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway."""
+        """Count the node's evictable pods for each PDB.
+
+        The result is empty if PDBs cannot be read, which is safe because the Eviction API enforces them anyway.
+        """
         matchers = await run.api(run.health.pdbs.fresh)
         if isinstance(matchers, Unknown) or not matchers:
             return {}
@@ -95,6 +103,7 @@ class DrainTurns:
         }
 
     async def _inherit(self, run: Run) -> None:
+        """Find the nodes that an earlier apply has left cordoned, and put them first in the order of cordons."""
         nodes = await run.api(run.node_list.fresh)
         if self._inherited is None:
             self._inherited = {node.name for node in nodes if node.is_cordoned_by(run.short_id)} - self._needs.keys()

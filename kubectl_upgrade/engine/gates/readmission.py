@@ -20,9 +20,9 @@ _EVERY_SECONDS = 10
 
 
 async def require_readmission(call: StepCall[Step]) -> None:
-    """If the restart would fail a pod, raises NodeSkippedError for a worker, and StepError for a control plane node.
+    """Refuse a restart of the kubelet that would make it reject a running pod. Node pressure gets some time to end.
 
-    Node pressure gets some time to end.
+    Raises NodeSkippedError for a worker, and StepError for a control plane node.
     """
     if not _is_gated(call):
         return
@@ -42,7 +42,11 @@ async def require_readmission(call: StepCall[Step]) -> None:
 
 
 def _is_gated(call: StepCall[Step]) -> bool:
-    """Nothing delays the way back, or an action that is under way or has to be recovered."""
+    """Whether this step restarts the kubelet under running pods, and may be delayed for them.
+
+    A rollback is never delayed. Neither is the step that points a kubelet at its own API server, nor an action that is
+    still running or was interrupted.
+    """
     if not any(step is call.step for step in restarts_under_pods(call.stage_target.stage)):
         return False
     if call.run.plan.is_rollback or isinstance(call.step, KubeletViaOwnApiserver):
@@ -91,7 +95,10 @@ async def _pressure(run: Run, name: str) -> str | None:
 
 
 async def _rejection(call: StepCall[Step]) -> str | None:
-    """Repeat pod-readmission for this restart. A resumed run ignores its blockers, and drains move such pods around."""
+    """Repeat the check pod-readmission for this restart, and describe the pods that would be rejected, if any.
+
+    Its earlier result is not enough: a resumed run ignores its blockers, and drains move such pods to other nodes.
+    """
     run, node = call.run, await read_node(call.run.world.cluster, call.target.name)
     if node is None or not node.ready:
         return None  # the restart may be what repairs the node

@@ -27,7 +27,7 @@ class _Series:
     """The checks of etcd and all API servers that have succeeded since the last restart."""
 
     ahead: int = 0
-    """how many in a row wait-control-plane has made for the wait-etcd that follows it"""
+    """the consecutive successful checks that wait-control-plane has made for the wait-etcd that follows it"""
     settled_at: float = float("-inf")
     """when wait-etcd last succeeded, by the monotonic clock"""
 
@@ -67,7 +67,10 @@ def _following(call: StepCall[Step]) -> Iterator[Step]:
 
 
 def has_just_settled(run: Run) -> bool:
-    """Whether a gate continues the series of wait-etcd, so that one more success is enough. Only one gate can."""
+    """Whether wait-etcd has only just succeeded, so that the next control plane's gate needs only one more success.
+
+    This resets the state, so it returns True at most once for each such wait.
+    """
     series = run.state(_Series)
     settled_at, series.settled_at = series.settled_at, float("-inf")
     return run.world.clock.monotonic() - settled_at < _RECENT_SECONDS

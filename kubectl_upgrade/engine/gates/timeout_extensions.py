@@ -1,4 +1,8 @@
-"""Predicts how far the pods of a node may extend its timeouts, so that a maintenance window can allow for that."""
+"""Predicts how far the pods of a node may extend its timeouts, so that a maintenance window can allow for that.
+
+A drain or a reboot waits longer than its timeout, up to a cap, for pods that *declare* that they need more time, for
+example with a long grace period or startup probe. That additional time is the *extension*.
+"""
 
 from collections.abc import Sequence
 
@@ -15,7 +19,8 @@ from kubectl_upgrade.steps.maintenance.operating_system import WaitMachine
 from kubectl_upgrade.workloads.evictions.holds import unfinished_work
 from kubectl_upgrade.world import Json
 
-# of the time that a window has beyond the usual estimate. The rest is the time in which the node can start
+# An extension may use this share of the time that a window has beyond a node's usual duration. The rest remains as the
+# period in which the node can start.
 _SPARE_SHARE = 0.75
 # A drain's timeout covers pods that declare no more than this, such as those with the default grace period.
 _ORDINARY_SECONDS = 120
@@ -48,7 +53,10 @@ async def declared_extension(run: Run, stage: Stage, node: str) -> int:
 
 
 async def _drain_seconds(run: Run, pods: Sequence[Json]) -> int:
-    """The sum of what the pods declare for a drain's phases: unfinished work, most evictions, and the last ones."""
+    """Return the longest time that the pods declare for a drain, as the sum of its three phases.
+
+    It waits for unfinished work such as Jobs, then evicts most pods, and evicts last those that cannot move.
+    """
     most, last = 0, 0
     for pod in pods:
         seconds = max(stop_seconds(pod), probe_seconds(pod))

@@ -47,6 +47,7 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
         run.raise_if_stopped()
         done = sum(run.history.done_in[str(hop.id_of(worker_stage))] for worker_stage in _worker_stages(hop))
         before = batches.done_at_last_check.get(subject)
+        # the whole cluster is compared once per batch; in between, only the nodes, after each `at_once` workers
         is_due = before is None or done >= before + batch
         if not is_due and done < (before or 0) + at_once:
             return
@@ -72,7 +73,10 @@ async def require_healthy_workers(run: Run, hop: Hop, stage: Stage, worker: Work
 
 
 async def _problem(run: Run, hop: Hop, stage: Stage, not_ready: list[str]) -> str | None:
-    """Describe a problem with the upgraded workers, or return None. Fills `not_ready`; they count as failures."""
+    """Describe a problem with the upgraded workers, or return None.
+
+    Overwrites the caller's list `not_ready` with those that are not Ready. They count against maxFailures.
+    """
     done = _upgraded(run, hop)
     nodes = {node.uid: node for node in await read_nodes(run.world.cluster)}
     watch_nodes(run, nodes.values())
@@ -105,10 +109,10 @@ def _worker_stages(hop: Hop) -> list[Stage]:
 
 
 async def require_canary(run: Run, hop: Hop, stage: Stage) -> bool:
-    """Whether the run should soak and pause after this stage. Not if its nodes are gone and no others depend on it.
+    """Verify that a canary stage has left an upgraded worker to observe, and return whether to soak and pause.
 
-    Raises StepError if no worker of the stage is in the cluster at the hop's version, but more nodes would follow. A
-    canary that was deleted, replaced or upgraded further proves nothing.
+    Returns False if its workers are gone and no other nodes would start without a pause. If some would, raises
+    StepError: a canary that was deleted, replaced or upgraded further proves nothing.
     """
     canaries = [target for target in targets_of(run.plan, hop, stage) if isinstance(target, Worker)]
     if not canaries or not stage.works_on_pool:

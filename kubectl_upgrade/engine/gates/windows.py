@@ -1,4 +1,8 @@
-"""Holds workers and control planes until they are expected to finish within their maintenance window."""
+"""Holds workers and control planes until they are expected to finish within their maintenance window.
+
+Each worker is judged alone. The consecutive stages that change the control planes, a *sequence*, are judged as a whole.
+An *extension* is the time that a node's pods may add to its timeouts.
+"""
 
 from datetime import datetime
 
@@ -71,7 +75,10 @@ async def require_control_plane_window(run: Run, hop: Hop, stage: Stage) -> None
 
 
 async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
-    """Ask the nodes too, because a client that has taken the run over lacks the journal."""
+    """Whether the sequence has already drained or changed a control plane.
+
+    This asks the nodes too, because a client that has taken the run over lacks the journal.
+    """
     targets = [
         StageTarget(hop, stage, node) for stage in sequence.changing for node in targets_of(run.plan, hop, stage)
     ]
@@ -83,6 +90,10 @@ async def _has_started(run: Run, hop: Hop, sequence: StageSequence) -> bool:
 
 
 def _does_not_fit(now: datetime, hop: Hop, stage: Stage, seconds: float, needs: str) -> WindowClosedError | None:
+    """Return the error to raise if the window is closed or closes within `seconds`, or else None.
+
+    `needs` is the part of its message that explains the estimate.
+    """
     window = stage.window
     closes = window.closes(now) if window is not None else None
     if window is None or (closes is not None and (closes - now).total_seconds() >= seconds):

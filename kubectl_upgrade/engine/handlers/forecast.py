@@ -1,4 +1,8 @@
-"""Runs the step forecast-drains, for `prepare` and for `apply`."""
+"""Runs the step forecast-drains, for `prepare` and for `apply`.
+
+A *forecast* simulates the plan's drains on a temporary *copy* of the cluster, which the step's script runs on a control
+plane node. It finds drains that would never finish (a *deadlock*) or would leave a workload down.
+"""
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -111,6 +115,7 @@ async def run_forecast(call: StepCall[ForecastDrains]) -> None:
 
 
 async def _why_not_needed(call: StepCall[ForecastDrains], drains: Drains) -> str:
+    """Return why the forecast can be skipped, or "" if it has to run."""
     if call.past.attempt(call.planned) is not None:
         return ""  # the copy of an interrupted apply may still be running, and blocks the node until it is finished
     if call.run.plan.waives(disruption_budgets.name):
@@ -133,7 +138,10 @@ class Forecaster:
     _result: Forecast | None = None
 
     async def run(self, act: Callable[[Attend], Awaitable[str]]) -> Forecast:
-        """`act` runs the action, and returns its output. A deadlock is a result and no error."""
+        """Return the forecast. A deadlock is a result, not an error.
+
+        `act` runs the action and returns its output. It receives the function that evaluates the drains meanwhile.
+        """
         try:
             output = await act(self._attend)
         except WorkEndedError as error:

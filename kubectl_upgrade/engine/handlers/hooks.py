@@ -107,8 +107,9 @@ async def _return_to_service(run: Run, stage_target: StageTarget, why: UpgradeEr
 
 
 async def run_before_undo(run: Run, target: NodeTarget, kind: type[Hook]) -> None:
-    """Run the hook before a node is uncordoned or unlabelled outside the plan. A failure is only reported. A node that
-    is down is not brought back to service: a load balancer would send it requests, and storage would wait for it.
+    """Run the hook before a node is uncordoned or unlabelled outside the plan. A failure is only reported.
+
+    It is skipped for a node that is down: a load balancer would send it requests, and storage would wait for it.
     """
     hook = _planned_hook(run, target, kind)
     if hook is None:

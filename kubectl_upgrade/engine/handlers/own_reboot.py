@@ -6,7 +6,7 @@ from kubectl_upgrade.steps.targets import machine
 
 
 async def announce_own_reboot(call: StepCall[RebootStep]) -> None:
-    """The terminal may be gone before the client can report its own end."""
+    """Print how to continue if this step reboots the client's own machine. Afterwards, the terminal may be gone."""
     run, node = call.run, machine(call.node)
     if run.world.runs_on(node) and str(call.id) not in run.history.steps_open:
         run.note(f"{node.name} is this machine. If it reboots now, log in again and run the same command to continue")

@@ -44,8 +44,10 @@ async def _missing_images(pull: StepCall[PullImages]) -> tuple[str, ...]:
 
 
 def _is_required(pull: StepCall[PullImages], missing: tuple[str, ...]) -> bool:
-    """kubeadm needs all of its images to upgrade a control plane. Otherwise a node works without that of CoreDNS, and
-    without kubeadm's pause image, which the kubelet does not delete if the container runtime uses it.
+    """Whether the node's upgrade needs any of the missing images.
+
+    kubeadm needs all of them to upgrade a control plane. Otherwise a node works without that of CoreDNS, and without
+    kubeadm's pause image, which the kubelet does not delete if the container runtime uses it.
     """
     if pull.stage_target.stage.has(lambda step: "control-plane" in step.RESTARTS):
         return True

@@ -1,4 +1,8 @@
-"""Passes on which API objects one control plane's trial has read, so that the other trials can skip them."""
+"""Passes on which API objects one control plane's trial has read, so that the other trials can skip them.
+
+A *trial* starts the new version on a copy of the cluster's data, and reads all objects there. It then prints a *proof*,
+a short text that the same trial on the next node receives as an argument.
+"""
 
 from dataclasses import dataclass, field, replace
 

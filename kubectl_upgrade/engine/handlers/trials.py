@@ -1,4 +1,7 @@
-"""Runs a trial, and records in the journal the differences that it has rendered."""
+"""Runs a *trial*, which tests the new version on a node without changing it.
+
+A trial also prints the files that the upgrade would write. Their differences from the current ones go into the journal.
+"""
 
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,4 +1,8 @@
-"""Runs upload-files: offers a node its files, uploads those that it lacks, and lets it import the images."""
+"""Runs upload-files, which provides packages and images to a node that cannot download them.
+
+The client first *offers* the node a list of files, and the node reports which of them it lacks. The client uploads
+those, and the step's own action then imports the images.
+"""
 
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, replace
@@ -29,7 +33,7 @@ from kubectl_upgrade.world import Downloads, Fence, World
 
 
 def downloads_of(world: World, step: UploadFiles) -> Downloads:
-    """Raises UsageError if the operator has named no directory."""
+    """Return the downloads directory that the step needs. Raises UsageError if the operator has named none."""
     if world.downloads is None:
         raise UsageError(
             f"the plan uploads the downloads with the digest {step.digest}, but no directory was given",
@@ -58,6 +62,8 @@ class Uploader:
         if node is None:
             raise StepError(f"{step_id}: the Node no longer exists", f"run {self.stop.command} again")
         offered = dict((*self._packages(index, node), *self._images(index, node.architecture)))
+        # two arguments for each file: `SHA256,SIZE,PATH`, and its use: `always`, `package=NAME,VERSION` or
+        # `image=IMAGE`
         words = [word for file, use in offered.items() for word in (f"{file.sha256},{file.size},{file.path}", use)]
         mode = "offer-back" if self.plan.is_rollback else "offer"
         # The offer has its own ID, because a resumed run takes a successful action for the whole step.
@@ -72,7 +78,7 @@ class Uploader:
             await self._send(downloads, file)
 
     async def _send(self, downloads: Downloads, file: DownloadedFile) -> None:
-        """The time for retries starts at the first failure, because a slow link needs minutes for one file."""
+        """Upload one file. The time for retries starts at the first failure, because a slow link needs minutes."""
         send = partial(self.world.nodes.upload, machine(self.target), self.fence, file, downloads.path(file))
         try:
             await send()
@@ -83,7 +89,7 @@ class Uploader:
             await retry_ssh(self.world.clock, send)
 
     def _packages(self, index: DownloadIndex, node: NodeObject) -> Iterator[tuple[DownloadedFile, str]]:
-        """Each file, with the word that tells the node when it does not need it."""
+        """Yield each package for this node with its use, from which the node decides whether it needs the file."""
         fetching = (stage for stage in self.hop.stages if stage.steps_of(FetchPackages))
         if not any(target.name == node.name for stage in fetching for target in targets_of(self.plan, self.hop, stage)):
             return
@@ -95,6 +101,7 @@ class Uploader:
             yield from ((file, "always") for file in of_node(node.kubelet, ("kubelet",)))
 
     def _images(self, index: DownloadIndex, architecture: str) -> Iterator[tuple[DownloadedFile, str]]:
+        """Yield each image file for this node with its use."""
         config = self.plan.cluster_configuration
         images = list(needed_images(config, self.hop.to, index.image_tags.get(str(self.hop.to))))
         # the first drains move the previous CoreDNS, possibly to a node that has never run it
@@ -115,7 +122,7 @@ class Uploader:
 
 
 async def run_upload(call: StepCall[UploadFiles]) -> None:
-    """The step in a run."""
+    """Run upload-files as a step of `apply`. If its action is still running, only attach to that."""
     run = call.run
     async with action_runner(call) as (runner, action):
 
@@ -139,7 +146,7 @@ async def run_upload(call: StepCall[UploadFiles]) -> None:
 
 
 async def upload_again_after_failure(call: StepCall[Step]) -> None:
-    """The node may have lost a file or an image, and has no other source for it."""
+    """Repeat the upload before a failed download or pull is retried: the node may have lost a file or an image."""
     upload = call.other_step_of_hop(UploadFiles)
     if upload and (last := call.past.attempt(call.planned)) and last.exit_code:
         await run_upload(upload)

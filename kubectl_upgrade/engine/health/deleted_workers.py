@@ -1,4 +1,8 @@
-"""Stops the run for a worker whose Node was deleted, unless there is evidence that the run has not broken it."""
+"""Stops the run for a worker whose Node was deleted, unless there is evidence that the run has not broken it.
+
+This module collects the facts about such a worker in a `Departure`. `judge_departure` turns them into an *excuse*,
+which is the evidence that the run is not at fault, or into the reason why it may be.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -29,7 +33,10 @@ _EVENT_SECONDS = 10
 
 
 async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> None:
-    """Judge every worker that is gone. One that is in progress, or has failed in this apply, has its own task."""
+    """Raise StepError if a worker's Node is gone without an excuse.
+
+    Workers that are in progress, or have failed in this apply, are left to `require_harmless_departure`.
+    """
     planned = {node.name: node.uid for pool in run.plan.pools for node in pool.nodes}
     gone = {name for name, uid in planned.items() if uid not in health.node_uids}
     if not run.plan.managed:  # otherwise the plan itself replaces Nodes
@@ -44,7 +51,11 @@ async def require_no_lost_workers(run: Run, health: Health, scope: Scope) -> Non
 
 
 async def require_harmless_departure(run: Run, name: str, *, replaced: bool, has_recovered: bool = True) -> None:
-    """The same for a worker in progress. Without `has_recovered`, it does not help that its steps are done."""
+    """Raise StepError if the Node of this worker, which was in progress, is gone without an excuse.
+
+    `replaced` says that a new Node has its name. If `has_recovered` is False, the worker counts as still disrupted by
+    the run even if its steps are done.
+    """
     baseline, subject = run.replicas.baseline, str(Workload(NODE, name))
     if baseline and not any(excuse.subject == subject for excuse in baseline.excuses):
         gone = await _departure(run, name, replaced=replaced, has_recovered=has_recovered)
@@ -73,6 +84,7 @@ async def _require_excuses(run: Run, departures: Sequence[Departure], scope: Sco
 
 
 async def _departure(run: Run, name: str, *, replaced: bool, has_recovered: bool = True) -> Departure:
+    """Collect what the journal, this apply and the Node's Events say about a deleted worker."""
     history, since = run.history, disrupted_since(run, name, also_if_done=not has_recovered)
     watched, events = run.state(WatchedNodes), await _events_of(run, name)
     if name in watched.seen and events is not None and "RemovingNode" not in events:
@@ -120,6 +132,7 @@ def _reported_at(run: Run, name: str) -> float:
 
 
 async def _events_of(run: Run, name: str) -> dict[str, float] | None:
+    """Return the latest Unix time of each reason among the Node's Events, or None if listing them is forbidden."""
     fields = f"involvedObject.kind=Node,involvedObject.name={name}"
     events = await run.api(lambda: unless_forbidden(run.world.cluster.list(_EVENTS, fields=fields), "list events"))
     if isinstance(events, Unknown):

@@ -17,7 +17,7 @@ from kubectl_upgrade.workloads.regressions.compare import Regression
 
 
 def scope_of(run: Run, **changes: Any) -> Scope:
-    """What the run answers for at this moment, with these other fields of `Scope`."""
+    """Return what the run is responsible for at this moment. `changes` override fields of the `Scope`."""
     now = run.world.clock.now().timestamp()
     scope = Scope(
         touched=run.state(NodeRecords).touched,
@@ -51,13 +51,13 @@ def report_excuse(run: Run, excuse: Excuse) -> None:
 
 
 async def note_excuses(run: Run, *excuses: Excuse) -> None:
-    """Keep excuses for the summary that the last comparison could not find again."""
+    """Save excuses in the baseline for the run's summary, because the final comparison could not find them again."""
     if (baseline := run.replicas.baseline) and not baseline.excuses.issuperset(excuses):
         await _store(run, replace(baseline, excuses=baseline.excuses.union(excuses)))
 
 
 async def note_failures(run: Run, regressions: Iterable[Regression]) -> None:
-    """Remember that the run answers for these workloads until they recover, whatever others do to them meanwhile."""
+    """Save that the run is responsible for these workloads until they recover, whatever others do to them meanwhile."""
     baseline = run.replicas.baseline or Baseline(entries={})
     # control plane components exit whenever their API server restarts, and are never excused
     ours = (

@@ -25,7 +25,7 @@ def observation_seconds(step: Step, *, control_plane: bool) -> int:
 
 
 async def wait_for_effects(run: Run) -> None:
-    """Wait for what is left of that time, for all steps of the run."""
+    """Wait until every finished step of the run is at least its `observation_seconds` old."""
     clock = run.world.clock
     seconds = ceil(_seconds_left(run, clock.now()))
     if seconds > 0:

@@ -1,4 +1,9 @@
-"""Compares the whole cluster with the baseline: before control planes and batches of workers, and before every exit."""
+"""Compares the whole cluster with the baseline: before control planes and batches of workers, and before every exit.
+
+The *baseline* says how healthy each workload was before the run. A *regression* (`loss` in the code) is a workload that
+is less healthy now. It stops the run unless it has an *excuse*, which is evidence that the run has not caused it. The
+`require_*` functions are the entry points, and `_Comparison` does their work.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
@@ -55,7 +60,7 @@ class HealthGate:
     rested_at: float = 0
     """from when the cluster may be listed again for an additional comparison, by the monotonic clock"""
     observe_at: float = 0
-    """the same for an observation, which never takes the place of a comparison"""
+    """the earliest time for the next `observe_health`, which does not postpone `rested_at`"""
 
 
 def note_target_starts(run: Run) -> None:
@@ -107,7 +112,7 @@ async def ensure_baseline(run: Run) -> Baseline:
 
 
 async def require_health_before(run: Run, target: Target) -> None:
-    """Wait until every workload that the run answers for is as healthy as before. Raises StepError on timeout."""
+    """Before a node starts, wait until the workloads are as healthy as in the baseline. Raises StepError on timeout."""
     if not run.state(HealthGate).baseline_is_fresh:
         comparison = _Comparison(run, between_nodes=True, workers_may_be_down=isinstance(target, Worker))
         await comparison.wait("not starting the next node")
@@ -120,7 +125,7 @@ async def require_health_before(run: Run, target: Target) -> None:
 
 
 async def require_healthy_nodes(run: Run) -> None:
-    """The same for only the nodes' own pods, drivers, devices and conditions, unless that was compared just now."""
+    """Wait until the nodes' own pods, drivers, devices and conditions are healthy, unless they were just compared."""
     if run.world.clock.monotonic() >= run.state(HealthGate).rested_at:
         comparison = _Comparison(run, between_nodes=True, workers_may_be_down=True, only_nodes=True)
         await comparison.wait("not starting the next node")
@@ -146,7 +151,10 @@ async def observe_health(run: Run) -> None:
 
 
 async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
-    """The same before a pause or another planned stop, and after a soak. With `again`, even if it has just passed."""
+    """Wait until the workloads are as healthy as in the baseline, before a planned stop or after a soak period.
+
+    This is skipped if no node is done yet, and also if it has passed since the last target started, unless `again`.
+    """
     gate = run.state(HealthGate)
     if run.history.nodes_done(run.plan) and (again or not gate.may_stop):
         for _ in range(_LAST_ROUNDS):  # for what fails during a wait
@@ -156,7 +164,7 @@ async def require_health_at_stop(run: Run, *, again: bool = False) -> None:
 
 
 async def require_health_at_end(run: Run) -> None:
-    """The same before the run is done, once its effects can have shown. Records the result."""
+    """Wait until the last change can have shown its effects and the workloads are healthy, and record the result."""
     clean, deadline = 0, run.world.clock.monotonic() + LONGEST_OBSERVATION_SECONDS
     await publish_progress(run, "comparing the workloads with their state before the run")
     await wait_for_effects(run)
@@ -179,7 +187,7 @@ def _rested_at(run: Run, began: float) -> float:
 
 
 def _with_additions(run: Run, baseline: Baseline, health: Health) -> Baseline:
-    """Also guard what has begun to serve since the last comparison."""
+    """Return the baseline extended by what has become healthy since the last comparison, so that it is guarded too."""
     improved = baseline.with_improvements(health)
     if _has_replaced_machines(run):
         return improved.with_new_nodes(health)
@@ -201,9 +209,10 @@ def _unsettled_stage(run: Run) -> str | None:
 
 
 def _last_wide_change(run: Run) -> str | None:
-    """The run's last change, as `hop/stage`, if it could affect any workload and no worker has finished since.
+    """Return the run's last disruptive stage as `hop/stage`, if it could affect any workload in the cluster.
 
-    Empty before the first change. None once the run has moved on to workers, each of which only affects its own pods.
+    Returns "" before the first such stage, and None once a worker has finished, because a worker affects only its own
+    pods.
     """
     stages = [
         (str(hop.id_of(stage)), stage) for hop in run.plan.hops for stage in hop.stages if not stage.is_non_disruptive
@@ -221,8 +230,11 @@ class _Comparison:
 
     run: Run
     between_nodes: bool = False
+    """the run is not finished, so the nodes that are in progress, and their moved pods, are left out"""
     workers_may_be_down: bool = False
+    """a worker that is NotReady is not a regression in this comparison"""
     only_nodes: bool = False
+    """report only what belongs to a node, such as DaemonSet pods and drivers"""
     only_observes: bool = False
     """add nothing to the baseline: frequent samples would catch broken pods that are Ready until their first crash"""
     began: float = 0
@@ -235,7 +247,10 @@ class _Comparison:
     _is_first_round: bool = True
 
     async def wait(self, consequence: str) -> Sequence[Regression]:
-        """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Returns newer regressions."""
+        """Wait for the nodes that an earlier apply left unfinished, then for the cluster. Raises StepError on timeout.
+
+        `consequence` begins that error's message. Returns the regressions that have appeared during the wait.
+        """
         run = self.run
         self.began = run.world.clock.now().timestamp()
         await ensure_baseline(run)
@@ -332,7 +347,10 @@ def _moved_from(run: Run, nodes: Collection[str]) -> set[Workload]:
 
 
 def _unrelated(regressed: Sequence[Regression], scope: Scope) -> list[Regression]:
-    """Those with this excuse that may lose it. What fails on workers that await their rollback never does."""
+    """Return the regressions that are excused as unrelated to the run, an excuse that can still be withdrawn.
+
+    Those on workers that await their rollback are left out, because they always keep it.
+    """
     excused = (loss for loss in regressed if loss.excuse and loss.excuse.kind is Kind.UNRELATED)
     return [
         loss for loss in excused if (loss.replica.node if loss.replica else loss.node) not in scope.awaiting_rollback
@@ -347,7 +365,7 @@ def _without_coincidences(run: Run, regressed: list[Regression], health: Health,
 
 
 def _had_failed_before_its_move(lost: Regression, baseline: Baseline) -> bool:
-    """The replacement of a broken pod always fails soon after the drain, which says nothing about that drain."""
+    """Whether the pod replaces one that was already broken. Its failure then says nothing about the drain."""
     served = baseline.entries[lost.workload]
     return bool(served.unrelated and lost.replica and served.is_replacement(lost.replica))
 
@@ -361,10 +379,16 @@ def _disruptions(run: Run) -> Iterator[tuple[float, float]]:
 
 
 def _with_findings(baseline: Baseline, health: Health, regressed: Sequence[Regression], scope: Scope) -> Baseline:
-    """Remember the unrelated failures for when the run moves their pods, and forget those that have recovered."""
+    """Return the baseline with the current unrelated failures, and without the failures that have recovered.
+
+    The unrelated ones are remembered so that they are not blamed on the run when it later moves their pods.
+    """
 
     def is_compared(workload: Workload) -> bool:
-        """A failed pod on a node that is in progress or down is not counted, but it has not recovered either."""
+        """False if the workload is being moved, or has an unready pod on a node that is in progress or down.
+
+        Such a pod is not counted as a regression, but it has not recovered either.
+        """
         nodes = {pod.node for pod in health.tally(workload).unready}
         is_down = any(health.tally(Workload(NODE, name)).unready for name in nodes & scope.may_be_down)
         return workload not in scope.moving and nodes.isdisjoint(scope.in_progress) and not is_down

@@ -1,7 +1,7 @@
-"""Decides when a node that waits for its moved pods has to list their workloads again.
+"""Limits how often a node that waits for its evicted pods lists all pods of their workloads.
 
-The wait cannot end while one of those pods is not Ready, so in between it polls only that pod. That can prolong a wait,
-but never ends one.
+The wait cannot end while one of the replacement pods is not Ready. So between two full lists (`read`), it polls only a
+*sample*, such as that one pod (`are_still_missing`). A sample can prolong a wait, but never ends one.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -23,13 +23,13 @@ _CONFIRMATION_SECONDS = 5
 
 @dataclass(slots=True)
 class MovedPods:
-    """The last list of one wait, and what was wrong in it."""
+    """The last list of pods in one node's wait, and the regressions that it showed."""
 
     run: Run
     awaited: Mapping[Workload, frozenset[str]]
     """uids of the pods for which the node waits"""
     losses: Sequence[Regression] = ()
-    """the caller updates this and `awaited` after each `read`"""
+    """the regressions in the last list. The caller updates this and `awaited` after each `read`"""
     _health: Health | None = None
     _read_at: float = -inf
     _sample_until: float = -inf
@@ -37,14 +37,19 @@ class MovedPods:
     _listed_at: dict[Workload, float] = field(default_factory=dict)
 
     async def read(self, workloads: Collection[Workload]) -> Health | None:
-        """The pods of these workloads. The first call gets a list that was requested after it."""
+        """Return the pods of these workloads.
+
+        Nodes share their lists, but the first call only accepts one that was requested after it began.
+        """
         reads, clock = self.run.shared_reads, self.run.world.clock
         if self._health is None:
             since = clock.monotonic()
             await self._let_others_join(workloads)
         elif any(loss.is_ours for loss in self.losses):
+            # Something was still missing, so the list must be newer than the last one.
             since = max(self._read_at, clock.monotonic() - reads.share_seconds(workloads))
         else:
+            # The last list was fine, and this one confirms it. Refresh only what is old, or had only just become Ready.
             since = clock.monotonic() - min(_pause(self._health), _CONFIRMATION_SECONDS)
             await reads.pods(
                 [
@@ -61,7 +66,7 @@ class MovedPods:
         return self._health
 
     async def are_still_missing(self, workloads: Collection[Workload]) -> bool:
-        """Whether a sample shows that one of the losses persists."""
+        """Whether a sample shows that one of the losses persists. False means that the caller has to `read` again."""
         health, now = self._health, self.run.world.clock.monotonic()
         ours = [loss for loss in self.losses if loss.is_ours and loss.workload in workloads]
         if health is None or now >= self._sample_until:
@@ -86,7 +91,7 @@ class MovedPods:
             return False
         if not pod.ready:
             self._unready_at = now
-        # by both clocks, which may differ
+        # A pod that has only just become Ready still counts as missing, by our clock or by its own timestamp.
         return now - self._unready_at < _STEADY_SECONDS or 0 <= self._ready_seconds(pod, now) < _STEADY_SECONDS
 
     def expire(self) -> None:
@@ -119,4 +124,5 @@ class MovedPods:
 
 
 def _pause(health: Health) -> int:
+    """Return for how many seconds samples may replace a full list. That grows with the number of pods."""
     return min(sum(map(len, health.instances.values())) // _PODS_PER_SECOND, _LONGEST_PAUSE)

@@ -1,4 +1,8 @@
-"""Keeps the record of each unfinished node in an annotation of its Node, where any client of the run finds it."""
+"""Keeps the record of each unfinished node in an annotation of its Node, where any client of the run finds it.
+
+A *record* lists what a node ran and offered before the run changed it. The node is *unfinished* until all of that is
+healthy again.
+"""
 
 import re
 from contextlib import suppress
@@ -27,7 +31,7 @@ _MOST_KUBELETS = 10
 
 @dataclass(slots=True)
 class NodeRecords:
-    """Which nodes the run has touched, and what it still owes them."""
+    """The nodes that the run has changed, and the records of those that have not recovered yet."""
 
     unfinished: dict[str, NodeRecord] = field(default_factory=dict)
     recovering: set[str] = field(default_factory=set)
@@ -39,6 +43,8 @@ class NodeRecords:
 
 
 class _Stored(msgspec.Struct, rename="camel"):
+    """A `NodeRecord` as JSON in the annotation, with the short ID of its run."""
+
     run: str
     subject: str
     baseline: str
@@ -135,7 +141,11 @@ async def remove_records(run: Run) -> None:
 
 
 async def _annotate(run: Run, name: str, text: str | None) -> None:
-    """The preconditions reject the late request of a client whose run was taken over."""
+    """Set the Node's record annotation, or remove it if `text` is None. A deleted Node is ignored.
+
+    The patch has the uid and resourceVersion as preconditions, which reject the late request of a client whose run was
+    taken over.
+    """
     path = f"/api/v1/nodes/{name}"
     with suppress(NotFoundError):
         for tries_left in reversed(range(_TRIES)):

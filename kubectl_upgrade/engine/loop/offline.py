@@ -65,6 +65,7 @@ class _InFlight:
 
 
 async def _in_flight(run: Run) -> _InFlight | None:
+    """Find the control plane that has passed its gate and still has actions to run, according to the nodes' records."""
     machines = [machine(node) for node in run.plan.control_planes]
     hosts = await probe_hosts(run.world.nodes, machines, PROOFS)
     traces = Traces(run.plan, run.fence.run).add(hosts=hosts)

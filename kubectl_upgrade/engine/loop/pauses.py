@@ -1,4 +1,8 @@
-"""Soaks and pauses after a stage, where the plan or --pause-after asks for it."""
+"""Waits or stops after a stage, where the plan or --pause-after asks for it.
+
+A *soak* waits for a fixed time, so that faults can show before more nodes are changed. A *pause* ends this apply, and
+the next one continues.
+"""
 
 from kubectl_upgrade.engine.campaigns.campaign_records import state_after
 from kubectl_upgrade.engine.gates.upgraded_workers import require_canary
@@ -26,10 +30,11 @@ def is_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> bool:
 
 
 def next_pause_after(run: Run, hop: Hop, stage: Stage, pause_after: str) -> str:
-    """The value of --pause-after once it is reached in this hop: the same stage of a later hop, if there is one.
+    """Return the value of --pause-after to suggest for the next apply: this stage in a later hop, or "" for none.
 
-    An operator who names a hop wants only that pause. But suggestions name one too, so this looks for the stage without
-    a hop in earlier applies. After a takeover those are unknown, and a needless pause is better than a missing one.
+    `--pause-after STAGE` applies to every hop, and `--pause-after HOP/STAGE` only to one. But our own suggestions have
+    the second form too, so it is continued if an earlier apply was given the first. After a takeover the earlier flags
+    are unknown, and a needless pause is better than a missing one.
     """
     hops = [other for other in run.plan.hops if any(same.stage == stage.stage for same in other.stages)]
     following = hops[hops.index(hop) + 1 :]
@@ -70,7 +75,8 @@ async def pause_on_request(run: Run, hop: Hop, stage: Stage) -> None:
 async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> None:
     """Record in the lock and the journal that the run has reached this point, then raise `pause` if there is one.
 
-    Damage is no pause: after its repair, the next apply soaks and pauses here.
+    If workloads are unhealthy, this raises StepError and records nothing, so the next apply soaks and pauses here
+    again.
     """
     await require_health_at_stop(run, again=True)
     state = state_after(run, pause) if pause is not None else None
@@ -82,6 +88,7 @@ async def _record_pause(run: Run, subject: str, pause: StoppedError | None) -> N
 
 
 def _pause(hop: Hop, stage: Stage, soaked: journal_event.Soaked | None) -> StoppedError:
+    """Build the error that ends this apply at a pause of the plan."""
     emulated = hop.emulated_after(stage)
     if emulated:
         return StoppedError(

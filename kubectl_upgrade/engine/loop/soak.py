@@ -1,6 +1,7 @@
-"""Waits after a stage, and counts the application pods that its workers have run meanwhile.
+"""Runs a *soak*: a wait after a stage, in which faults can show before more nodes are changed.
 
-A drain empties a canary and nothing moves pods back, so a soak may test no application at all.
+It also counts the application pods that the stage's workers run meanwhile. A drain empties a node and nothing moves
+pods back, so a soak may test no application at all.
 """
 
 from collections.abc import Sequence

@@ -13,7 +13,10 @@ from kubectl_upgrade.world import World
 
 
 async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> tuple[VerifiedDownloads | None, list[str]]:
-    """Also returns warnings. The nodes of a resumed run may have all their files, and one of them may be drained."""
+    """Verify the files that the plan uploads. Returns them, or None, and a list of warnings.
+
+    A failure is only a warning for a resumed run: its nodes may have all their files, and one of them may be drained.
+    """
     if world.downloads and not (plan.downloads or plan.is_maintenance):
         return None, ["warning: this plan uploads nothing, because it was created without --downloads-dir"]
     downloads = None
@@ -28,7 +31,10 @@ async def verify_downloads(world: World, plan: Plan, *, is_resumed: bool) -> tup
 
 
 def check_workers_without_uploads(plan: Plan, facts: Facts, drifts: Drifts, *, is_resumed: bool) -> list[str]:
-    """Returns warnings. kubeadm also replaces kube-proxy on workers that have joined or changed since `plan`."""
+    """Raise PlanError if workers have joined or changed since `plan`, so that no images are uploaded to them.
+
+    kubeadm replaces kube-proxy on those workers too. For a resumed run, this returns a warning instead.
+    """
     unplanned = {*drifts.new, *(worker.name for worker in drifts.skipped)} - set(plan.excluded_workers)
     names = [node.name for node in facts.workers if node.name in unplanned]
     if not (plan.downloads and names) or leaves_control_planes(plan):

@@ -1,4 +1,8 @@
-"""Compare a cluster with its plan, and run the checks."""
+"""Compares a cluster with its plan, and runs the checks, before `apply` starts or resumes a run.
+
+Start reading at `examine`. *Drift* is a change of the cluster since the plan was created. A run's *marks* are its
+labels and cordons on Nodes, and its *units* are the records of the scripts that it has run on nodes.
+"""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -157,6 +161,10 @@ async def examine(world: World, plan: Plan, history: History | None = None, *, r
 
 
 def _clocks_ahead(facts: Facts) -> dict[str, float]:
+    """Return the value of `Examined.clocks_ahead`.
+
+    `host.asked` has our times before and after reading a node's clock.
+    """
     ahead = {}
     for node, host, system in systems(facts):
         if not isinstance(host.asked, Unknown):
@@ -346,6 +354,7 @@ def _blocking(check_results: Sequence[CheckResult], facts: Facts, changed: froze
 
 
 def _is_tolerated(check_result: CheckResult, workers: set[str], changed: frozenset[str]) -> bool:
+    """Whether a run that has already changed nodes continues despite this blocker."""
     node = check_result.finding.node if check_result.finding else None
     if check_result.check == "no-upgrade-in-process":
         return False  # two upgrades at once are worse than one that waits

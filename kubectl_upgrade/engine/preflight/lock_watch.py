@@ -20,7 +20,7 @@ _EVERY_SECONDS = 4.0
 
 @dataclass(slots=True)
 class LockWatch:
-    """Times are by the wall clock, which also counts while this machine sleeps."""
+    """Polls the lock to prove that it has stayed free. It uses the wall clock, which counts a suspension too."""
 
     free_at: datetime
     """when the last request was sent in an unbroken series that found no lock"""

@@ -34,7 +34,10 @@ async def require_client_outside(world: World, plan: Plan) -> None:
 
 
 def _is_emptied(plan: Plan, node: str) -> bool:
-    """A plan does not list the nodes of its MachineDeployments, so any node that it does not name may be one."""
+    """Whether the plan drains, reboots or may replace this node.
+
+    A plan does not list the nodes of its MachineDeployments, so any node that it does not name may be one of those.
+    """
     if all(target.name != node for target in node_targets(plan)):
         return bool(plan.managed)
     return any(

@@ -1,4 +1,8 @@
-"""Find a run that another client started, to resume it or to end it."""
+"""Finds a run that another client started, to resume it or to end it.
+
+A run holds the *lock*, a Lease in the cluster, and has a *fence*, a file on each node that it works on. Both have an
+*epoch*, a number that a takeover raises to shut out the previous client.
+"""
 
 import re
 from collections.abc import Mapping

@@ -45,8 +45,12 @@ async def _add_on_edits(world: World, plan: Plan, facts: Facts) -> list[str]:
 
 
 async def _outdated_fields(world: World, plan: Plan, facts: Facts) -> list[str]:
-    """Values in files that are older than kubelet-config. A node cannot tell whether they are manual edits, unless the
-    plan names the fields to regenerate there. Other kinds of plan pin that ConfigMap.
+    """Return the kubelet settings, as `SETTING on NODE`, that would be overwritten although the plan does not list
+    them.
+
+    This concerns nodes whose config.yaml is older than the ConfigMap kubelet-config. Such a node cannot tell whether a
+    differing value is a manual edit, unless the plan names the fields to regenerate there. A plan that has the
+    ConfigMap's hash needs no such test, because any change makes it stale.
     """
     if not facts.kubelet_config_changed or plan.replaced_objects or plan.reviewed_configuration:
         return []
@@ -64,7 +68,10 @@ async def _outdated_fields(world: World, plan: Plan, facts: Facts) -> list[str]:
 
 
 def _undecided_nodes(plan: Plan) -> dict[str, set[str]]:
-    """Each node that gets a new config.yaml although the plan names no field to regenerate → the settings it keeps."""
+    """Return the nodes that get a new config.yaml although the plan names no field to regenerate there.
+
+    Each maps to the settings that the plan keeps on it.
+    """
     keeps: dict[str, list[KeepSettings]] = {}
     written = set[str]()
     for stage_target in stage_targets(plan):

@@ -29,7 +29,10 @@ class Remains(Enum):
 
 
 async def remains_of(world: World, run: str, held: lock.Holder | None) -> Remains:
-    """`held`: the lock, as it was just read. Raises AccessError if a control plane node does not answer."""
+    """Find out what is left of this run. `held` is the lock, as it was just read.
+
+    Raises AccessError if a control plane node does not answer.
+    """
     if held is not None and held.run in {run, ""}:
         return Remains.LOCK_OR_FENCE
     nodes = await retry_api(world.clock, lambda: read_nodes(world.cluster), PREFLIGHT_RETRY_SECONDS)
@@ -65,7 +68,10 @@ async def close_ended_run(world: World, cluster_uid: str = "", *, unless_plan: s
 
 
 async def close_ended_repair(world: World, key: str, machines: Sequence[Machine]) -> str:
-    """The same for a repair, which has no lock. `key`: its cluster in the state directory. `machines`: its nodes."""
+    """Close this machine's unfinished repair if none of its nodes has its fence. Returns its ID, or an empty string.
+
+    `key` names the cluster in the state directory, and `machines` are the repair's nodes.
+    """
     with suppress(UpgradeError):
         own = next(iter(await world.state.unfinished(key)), None)
         if own and all(record.run != own.run for record in (await read_run_records(world, machines)).values()):
@@ -74,9 +80,10 @@ async def close_ended_repair(world: World, key: str, machines: Sequence[Machine]
 
 
 async def _close_if_unchanged(world: World, known: KnownRun) -> str:
-    """The evidence is gathered without locking the state directory, so an `apply` may have come in between.
+    """Close the run's record and return its ID, or return "" if its journal has changed since `known` was read.
 
-    Raises LockedError if that is still running.
+    The evidence is gathered without locking the state directory, so an `apply` may have come in between. Raises
+    LockedError if that is still running.
     """
     journal = await world.state.resume(known.cluster_uid)
     if journal is None:

@@ -1,8 +1,9 @@
 """Adds the cause to the error of a failed wait or action, and saves diagnostics from the node that is at fault.
 
-The cause is a broken control plane component, the last Warning, crash or failed pull of each awaited pod, and the first
-broken link of each awaited node. A wait only says what it has awaited, with `awaiting`. Nothing is asked here unless
-its error reaches the operator.
+The cause may be a broken control plane component, or the last Warning, crash or failed pull of an awaited pod. It may
+also be the first broken *link* of an awaited node, in the chain from its container runtime to its pod network. A wait
+only attaches to its error what it has awaited, with `awaiting`. Nothing is queried unless that error reaches the
+operator.
 
 For an action, its own node is examined, unless it has reported the health of a static pod that no longer exists.
 """
@@ -57,7 +58,10 @@ class FailureCauses:
         return FailureCauses(run.world, run.history, run.watch, run.machines, run.health.control_planes)
 
     async def explain(self, error: StepError, step: StepId | None = None, own: Machine | None = None) -> None:
-        """`own` is the node of the failed `step`. Its diagnostics are saved unless the fault is elsewhere."""
+        """Add notes about the cause to the error, and improve its advice.
+
+        `own` is the node of the failed `step`. Its diagnostics are saved unless the fault is elsewhere.
+        """
         awaited, at_fault = _take_awaited(error), []
         if own and (restored := _restored_pod(error, own)):
             error.add_note(restored)
@@ -81,7 +85,7 @@ class FailureCauses:
             await self._save_diagnostics(error, node, file)
 
     async def _explain_control_planes(self, error: StepError, busy: Container[str]) -> list[Machine]:
-        """Returns the control plane nodes on which a component does not work."""
+        """Add a note for each control plane that has a broken component and is not `busy`, and return those nodes."""
         causes: dict[str, Cause] = {}
         async with self._attempt("examine the control plane", _NODE_SECONDS):
             idle = (node for node in self.control_planes if node.name not in busy)
@@ -91,7 +95,7 @@ class FailureCauses:
         return [self.machines[name] for name in causes]
 
     async def _explain_pods(self, error: StepError, awaited: Awaited) -> list[AwaitedPod]:
-        """Returns the awaited pods. Those with the same Warning share a line."""
+        """Add the last Warning event of each awaited pod, with one note for equal ones. Returns all awaited pods."""
         cluster, pods = self.world.cluster, list(dict.fromkeys(awaited.pods))
         if pods or awaited.selectors:
             self.watch(Note("reading the events of the awaited pods"))
@@ -106,7 +110,7 @@ class FailureCauses:
         return pods
 
     async def _read_pods(self, pods: Sequence[AwaitedPod]) -> list[Json]:
-        """Our RBAC role may list pods, but not get them."""
+        """Read these pods, each with a list request: our RBAC role may list pods, but not get them."""
         objects: list[Json] = []
         async with self._attempt("read the status of the awaited pods", _API_SECONDS):
             for pod in pods:
@@ -127,7 +131,7 @@ class FailureCauses:
                 error.add_note(pull.note(nodes[pull.image], drained))
 
     async def _explain_crashes(self, error: StepError, pods: Sequence[Json]) -> list[Crash]:
-        """Returns the crashes. One pod stands for the others with the same container."""
+        """Add a note for each crashed container, once for all pods that have it in a namespace. Returns the crashes."""
         crashes: dict[tuple[str, str], Crash] = {}
         for crash in filter(None, map(crash_of, pods)):
             crashes.setdefault((crash.pod.namespace, crash.container), crash)
@@ -146,7 +150,7 @@ class FailureCauses:
         return list(crashes.values())
 
     async def _explain_nodes(self, error: StepError, nodes: Sequence[Machine]) -> list[Machine]:
-        """Returns the nodes that have a broken link."""
+        """Add a note with the cause on each of these nodes, and return those that have a broken link."""
         broken: set[Machine] = set()
 
         async def explain(node: Machine) -> list[str]:
@@ -179,6 +183,7 @@ class FailureCauses:
 
     @asynccontextmanager
     async def _attempt(self, what: str, seconds: int) -> AsyncIterator[None]:
+        """Run the block with a time limit. If it fails or times out, tell the operator and continue."""
         try:
             async with asyncio.timeout(seconds):
                 yield

@@ -1,4 +1,8 @@
-"""Fence nodes: a fenced node accepts actions from this run only."""
+"""Fences nodes, so that they accept actions (our scripts) from this run only.
+
+The *fence* is a file on the node that names a run, its client and an *epoch*. A takeover raises the epoch, which shuts
+out the previous client. The *lock* is the corresponding Lease in the cluster.
+"""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -163,7 +167,7 @@ async def fence_marked_nodes(run: Run, without: frozenset[str] = frozenset(), *,
 
 
 async def fence_workers_missing_from_journal(run: Run) -> None:
-    """Do the same for the workers that an incomplete journal does not mention, so that the cleanup includes them.
+    """Call `fence_marked_nodes` for the workers that an incomplete journal lacks, so that the cleanup includes them.
 
     An earlier client may have finished a worker that was unreachable when this one took over. Its fence would block the
     next run.
@@ -187,7 +191,7 @@ def _fenced_by(host: Maybe[HostFacts], run: str) -> bool:
 
 
 async def run_record(run: Run, target: NodeTarget) -> Maybe[RunRecord]:
-    """The node's records of runs."""
+    """Read the node's fence, and its records of the actions that have run on it."""
     return (await probe_host(run.world.nodes, machine(target), "run")).run
 
 
@@ -197,7 +201,7 @@ async def run_records(world: World, plan: Plan, without: frozenset[str] = frozen
 
 
 async def read_run_records(world: World, machines: Sequence[Machine]) -> Mapping[str, RunRecord]:
-    """The same for these machines."""
+    """Read the fence and the actions of each machine, by name. Raises AccessError if one cannot be read."""
     hosts = await probe_hosts(world.nodes, machines, ("run",))
     records: dict[str, RunRecord] = {}
     for name, host in hosts.items():

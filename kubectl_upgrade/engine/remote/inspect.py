@@ -17,7 +17,11 @@ from kubectl_upgrade.world import Machine, Nodes
 async def inspect(
     nodes: Nodes, history: History, machines: Sequence[Machine], *, is_repair: bool = False
 ) -> list[journal_event.NodeInspected]:
-    """Record and return what the nodes have now. Only a repair renews a kubelet's certificate, and it keeps etcd."""
+    """Record and return the certificates and the etcd version that the nodes have now.
+
+    A repair includes the kubelet's certificates, which only it renews, and omits etcd's version, which it never
+    changes.
+    """
     hosts = await probe_hosts(nodes, machines, ["certificates"] if is_repair else ["certificates", "manifests"])
     events = []
     for name, host in hosts.items():

@@ -2,6 +2,8 @@
 
 These nodes are usually alike, so work that has overloaded one of them would overload the next one too. Each node is
 compared only with its own earlier state, so a cluster that was already unhealthy or slow is not held up.
+
+Such work is called *preparatory*. A node *ends* an action when it stops it early to protect its own API server.
 """
 
 from dataclasses import dataclass, field, replace
@@ -19,7 +21,8 @@ from kubectl_upgrade.world.pending import track_wait
 _RECOVERY_SECONDS, _POLL_SECONDS = 300, 3
 # how long a node has to stay healthy after it has ended an action
 _STABLE_SECONDS = 30
-# a disruptive action follows a gate, so its node is not observed again beforehand
+# The assumed earlier health for a disruptive action. The checks before it have just passed, so the node is not observed
+# again. Listing etcd as a problem leaves it out of the later comparison.
 _AFTER_GATE = MemberHealth({"etcd": "not observed"})
 
 
@@ -39,7 +42,7 @@ class LoadGuard:
     incidents: list[str] = field(default_factory=list)
     """how the live control plane has suffered"""
     gave_up: str = ""
-    """why this command starts no more preparatory work on any control plane node"""
+    """why this command starts no more preparatory work on any control plane node; empty while it still does"""
     _last: _Loaded | None = None
 
     async def run(self, runner: ActionRunner, action: Action, attend: Attend | None = None) -> str:
@@ -104,6 +107,7 @@ class LoadGuard:
         return (await self._wait_for_recovery(last, machine))[machine.name]
 
     async def _attempt(self, runner: ActionRunner, action: Action, attend: Attend | None) -> str:
+        """Run the action once, and add to `incidents` how it has affected the live API server."""
         node = runner.machine.name
         try:
             return await runner(action, attend)
@@ -118,9 +122,10 @@ class LoadGuard:
     async def _wait_for_recovery(
         self, loaded: _Loaded, *others: Machine, ended: bool = False
     ) -> dict[str, MemberHealth]:
-        """Returns the last observation of that node and of the `others`.
+        """Wait until the loaded node is as healthy as before, and return the last health of it and of the `others`.
 
-        Response times vary too much to stop a command by themselves. They count only if the node has `ended` the work.
+        On timeout, sets `gave_up` and raises StepError. Response times vary too much to stop a command by themselves,
+        so they count only if the node has `ended` the work.
         """
         runner, work = loaded.runner, loaded.action.name
         clock, node = runner.clock, runner.machine.name

@@ -129,7 +129,10 @@ class Probe:
         await asyncio.gather(self._repeat(read, "reads", self.reads), self._repeat(write, "writes", self.writes))
 
     async def _send(self, request: Callable[[], Awaitable[None]]) -> None:
-        """Wait for a connection as long as other clients do, although the probe's requests have a short timeout."""
+        """Send the request, and repeat it while connecting times out, for as long as other clients would wait.
+
+        The probe's own requests have a shorter timeout than theirs.
+        """
         deadline, held = self._clock.monotonic() + _CONNECT_SECONDS, False
         while True:
             try:
@@ -141,7 +144,10 @@ class Probe:
                     raise
 
     async def _repeat(self, request: Callable[[], Awaitable[None]], kind: Kind, counts: RequestCounts) -> None:
+        """Send one kind of request at every interval and update `counts`, until cancelled or refused with a 4xx."""
         answered, answered_at, failing = self._clock.monotonic(), self._clock.now(), 0
+        # `answered` (monotonic) and `answered_at` are the time of the last success, and `failing` counts the failures
+        # since. They are reset after a period that says nothing about the API.
         sent_at = answered_at
         try:
             while True:
@@ -190,7 +196,7 @@ class Probe:
         self._without_login[since] = {"since": _text(since), "seconds": round(seconds, 3)}
 
     async def _sleep(self, seconds: float, kind: Kind) -> bool:
-        """Returns whether the client was suspended meanwhile, which a monotonic clock may not show."""
+        """Sleep, and return whether the client was suspended meanwhile, which a monotonic clock may not show."""
         due = self._clock.now() + timedelta(seconds=seconds)
         await self._clock.sleep(seconds)
         late = (self._clock.now() - due).total_seconds()

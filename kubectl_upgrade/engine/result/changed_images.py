@@ -17,12 +17,13 @@ _TOLERANCE_SECONDS = 5
 
 
 async def record_changed_images(run: Run) -> None:
-    """Makes no request unless the run has evicted such a pod."""
+    """Record such pods in the journal. This makes no request unless the run has evicted one."""
     by_workload: dict[str, list[tuple[journal_event.PodImage, datetime]]] = {}
     ahead = timedelta(seconds=run.clocks_ahead.get("", 0) - _TOLERANCE_SECONDS)
     for image, evicted_at in run.history.losses.images_before.values():
         by_workload.setdefault(image["workload"], []).append((image, evicted_at + ahead))
     changed: dict[tuple[str, str], journal_event.ChangedImage] = {}
+    # a workload is written as `KIND NAMESPACE/NAME`
     for namespace in sorted({workload.partition(" ")[2].partition("/")[0] for workload in by_workload}):
         path = f"/api/v1/namespaces/{namespace}/pods"
         for pod, created in await run.api(partial(run.world.cluster.list_mapped, path, _with_images, shape=PodShape)):
@@ -42,7 +43,10 @@ def _with_images(raw: Json) -> tuple[MovingPod, datetime] | None:
 
 
 def _changes(pod: MovingPod, earlier: list[journal_event.PodImage]) -> Iterator[journal_event.ChangedImage]:
-    """`earlier`: the images of the workload's pods that were evicted before this one was created."""
+    """Yield the pod's images whose tag now has another digest than in the pod that it replaces.
+
+    `earlier` has the images of the workload's pods that were evicted before this one was created.
+    """
     predecessors = [image for image in earlier if pod.kind != STATEFUL_SET or image["pod"] == str(pod)]
     for now in pod.images:
         same = (image for image in predecessors if (image["container"], image["tag"]) == (now.container, now.tag))

@@ -32,9 +32,11 @@ async def snapshot_before(run: Run) -> str:
 async def record_comparison(
     run: Run, baseline: Baseline, excuses: Collection[Excuse], deadline: float = 0, silent: Iterable[str] = ()
 ) -> None:
-    """Compare and record. Pods that have only just been created may start until `deadline`, by the monotonic clock.
+    """Compare the cluster with the snapshot from before the run, and record the result in the journal.
 
-    `silent`: the Nodes whose kubelets do not report, so that the API may show a stale state of them and their pods.
+    `excuses` are the reasons why some failures are not the run's fault. Pods that have only just been created get until
+    `deadline`, by the monotonic clock, to start. `silent` names the Nodes whose kubelets do not report, so that the API
+    may show a stale state of them and their pods.
     """
     before, clock = snapshot_store.decode_snapshot(baseline.before), run.world.clock
     outage_deadline = clock.monotonic() + _OUTAGE_SECONDS

@@ -20,7 +20,10 @@ _LAST_LOOK_SECONDS = 5
 
 
 async def follow_readiness(run: Run, baseline: Baseline | None) -> None:
-    """Start with the next list of pods. `baseline`: that of an earlier apply, if it has changed nodes."""
+    """Start to track outages, from the next list of pods on.
+
+    `baseline` is the health baseline of an earlier apply that has changed nodes, or None if there was no such apply.
+    """
 
     async def record(outages: Mapping[Workload, Sequence[Span]]) -> None:
         await run.history.record(journal_event.Outages(workloads=as_stored(outages)))
@@ -36,7 +39,7 @@ async def follow_readiness(run: Run, baseline: Baseline | None) -> None:
 
 
 async def _known_outages(run: Run) -> Downtime:
-    """Those in this journal, and those that another client has seen since."""
+    """Return the outages in this journal, and those that another client has seen since."""
     own = run.history.downtime
     if run.history.is_complete:
         return own
@@ -48,7 +51,10 @@ async def _known_outages(run: Run) -> Downtime:
 
 
 async def note_kubelet_restart(call: StepCall[Step]) -> None:
-    """A pod that turns out to have lost its readiness since the last list has lost it now, or with its machine."""
+    """If the step has restarted the kubelet or the machine, remember when.
+
+    That dates the outage of a pod that later turns out to have lost its readiness since the last list.
+    """
     run = call.run
     if run.health.readiness and call.step.RESTARTS & {"kubelet", "machine"}:
         at = run.history.steps_open[str(call.id)] if "machine" in call.step.RESTARTS else run.world.clock.now()
@@ -56,7 +62,10 @@ async def note_kubelet_restart(call: StepCall[Step]) -> None:
 
 
 async def share_drain_outages(call: StepCall[DrainNode]) -> None:
-    """They may be over by the time that another client takes over, and not all pods show that afterwards."""
+    """After a drain, write the outages to the baseline's Lease for a client that may take the run over.
+
+    They may be over by then, and not all pods show afterwards that they were down.
+    """
     await baseline_store.share_outages(call.run)
 
 
@@ -69,7 +78,7 @@ async def update_outages(run: Run) -> None:
 
 
 async def look_at_outages(run: Run) -> None:
-    """The same before an early exit, which must neither wait nor fail. If time is left, also look for new outages."""
+    """Call `update_outages` before an early exit, and look for new outages. Errors are ignored, and time is short."""
     with suppress(UpgradeError, TimeoutError):
         async with asyncio.timeout(_LAST_LOOK_SECONDS):
             await update_outages(run)

@@ -20,6 +20,8 @@ _RESTART_SECONDS = 35
 
 @dataclass(slots=True)
 class _Watched:
+    """The upgraded nodes whose pods are still being compared, because a restart may show late."""
+
     nodes: dict[str, tuple[journal_event.Undrained, float]] = field(default_factory=dict)
     """node → its pods before, and when they were first compared"""
 
@@ -43,15 +45,16 @@ async def record_undrained_pods(run: Run, stage_target: StageTarget, state: Node
 
 
 async def note_killed_pod(run: Run, subject: str, name: str) -> None:
-    """The kubelet has rejected or stopped a pod. Lists of the cluster lack it if it runs to completion."""
+    """Record that the kubelet has rejected or stopped a pod. Lists of the cluster omit run-to-completion pods."""
     if subject in run.history.undrained and name not in run.history.changed_pods.get(subject, {}):
         await run.history.record(journal_event.PodsChanged(subject, pods={name: "removed"}))
 
 
 async def compare_undrained_pods(run: Run, health: Health, done: Collection[str]) -> None:
-    """Compare nodes with this list of the cluster, until a restart can have shown.
+    """Record which pods of the upgraded, undrained nodes have changed, according to `health`, a list of the cluster.
 
-    `done`: the targets that were waiting for their first comparison when the list was requested.
+    Each node is compared on every call, until a restart has had time to show. `done` has the targets
+    (`hop/stage/target`) that were waiting for their first comparison when the list was requested.
     """
     history, watched, now = run.history, run.state(_Watched).nodes, run.world.clock.monotonic()
     if POD in health.unread:
@@ -68,6 +71,7 @@ async def compare_undrained_pods(run: Run, health: Health, done: Collection[str]
 
 
 def _changes(before: journal_event.Undrained, restarts: Mapping[str, int], health: Health) -> Iterator[tuple[str, str]]:
+    """Yield the name of each pod that has changed since `before`, with `restarted`, `replaced` or `removed`."""
     for uid, (name, kind, owner, earlier_restarts) in before.pods.items():
         workload = Workload(kind, owner)
         if restarts.get(uid, 0) > earlier_restarts:

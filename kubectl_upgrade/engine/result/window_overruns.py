@@ -14,7 +14,7 @@ from kubectl_upgrade.steps.base import Step
 
 @dataclass(slots=True)
 class _Periods:
-    """Those of this apply."""
+    """The periods in which this apply has worked outside a window."""
 
     since: dict[str, datetime] = field(default_factory=dict)
     """`hop/stage/target` → since when its steps have run outside the window, without one inside it in between"""

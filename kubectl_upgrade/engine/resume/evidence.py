@@ -1,4 +1,9 @@
-"""Collects the evidence for a node's phase from the journal, its Node object and its systemd units."""
+"""Collects the evidence for a node's phase from the journal, its Node object and its systemd units.
+
+The *phase* says how far a run has taken the node in one stage: UNTOUCHED, PREPARED, ADMITTED, DISRUPTED or DONE. A
+disruptive stage has a *gate*, the checks that a node must pass before it is changed. Each attempt at a step's script
+runs as one systemd *unit*, of which the node keeps a record.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
@@ -53,12 +58,12 @@ class Traces:
 
     @staticmethod
     def of(run: Run) -> Traces:
-        """Only the journal."""
+        """Return the traces in the run's journal. `add` extends them."""
         history = run.history
         return Traces(run.plan, run.fence.run, history, history.is_complete)
 
     def add(self, nodes: Iterable[NodeObject] = (), hosts: Mapping[str, Maybe[HostFacts]] | None = None) -> Traces:
-        """Add the marks of these Nodes, and the units of these hosts."""
+        """Add the labels and annotations of these Nodes and the units of these hosts to this object, and return it."""
         for node in nodes:
             if node.labels.get(RUN_LABEL) == self.run[:8]:
                 self.labelled.add(node.name)
@@ -149,7 +154,7 @@ async def read_phase(run: Run, stage_target: StageTarget) -> Phase:
 
 
 async def read_current_phase(run: Run, target: NodeTarget) -> Phase:
-    """The same for the stage that the node is in."""
+    """Query the node, and return its phase in the stage that it is currently in."""
     return (await _read_traces(run, target)).current_phase(target.name)
 
 
@@ -199,5 +204,6 @@ def _keeps_in_service(step: type[Step]) -> bool:
 
 
 def _recorded_subject(node: NodeObject, short_run_id: str) -> str:
+    """Return the `hop/stage/target` in the Node's health record, or "" if it has no record of this run."""
     header = decode_json(node.annotations.get(RECORD_ANNOTATION, ""), _RecordHeader)
     return header.subject if header is not None and header.run == short_run_id else ""

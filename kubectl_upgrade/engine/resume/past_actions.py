@@ -1,4 +1,7 @@
-"""Determines which actions of a run are done, from the records on its nodes and from its journal."""
+"""Determines which actions of a run are done, from the records on its nodes and from its journal.
+
+An *action* is a script that a step runs on a node. Steps without one wait, or use the API.
+"""
 
 from dataclasses import dataclass, field
 from itertools import takewhile

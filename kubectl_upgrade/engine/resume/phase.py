@@ -37,8 +37,10 @@ class Evidence:
 
 
 def phase_of(evidence: Evidence) -> Phase:
-    """The latest phase for which there is evidence. Without complete evidence, a hook is assumed to have run, but no
-    outage is excused.
+    """Return the latest phase for which there is evidence.
+
+    With incomplete evidence, a node that has started counts as ADMITTED. That is the cautious choice in both
+    directions: a hook may have run, but the run is not assumed to be why the node is down.
     """
     if evidence.done:
         return Phase.DONE

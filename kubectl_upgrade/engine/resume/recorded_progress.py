@@ -1,4 +1,9 @@
-"""Recovers how far a run has come from its records on the nodes, for a client whose journal is incomplete."""
+"""Recovers how far a run has come from its records on the nodes, for a client whose journal is incomplete.
+
+Each script that the run starts on a node is a systemd *unit*, of which the node keeps a record. In this file, `run` is
+the run's ID, `walked` lists every target of every stage in the plan's order, and `with_units` selects those that have a
+unit.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 

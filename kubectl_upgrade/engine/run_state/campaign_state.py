@@ -1,4 +1,8 @@
-"""A campaign as the operator names it, and the state of its run as the lock records it."""
+"""A campaign as the operator names it, and the state of its run as the lock records it.
+
+A *campaign* is a named round of unattended upgrades, in which a scheduler can safely repeat the same `apply`. After a
+pause or a failure, it continues only with an *approval*: a value for --approve that identifies that one stop.
+"""
 
 import hashlib
 import re

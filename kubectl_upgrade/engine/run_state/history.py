@@ -1,6 +1,8 @@
 """Writes a run's journal, and derives the run's progress from it.
 
-If the journal is lost, that progress can also be recovered from the nodes and the cluster.
+The *journal* is a log of events on the operator's machine. If it is lost, the progress can also be recovered from the
+nodes and the cluster. In this file, a *target* is a string `hop/stage/target` and a step's id is
+`hop/stage/target/step`. The *epoch* is a number that each takeover of the run raises.
 """
 
 from collections import Counter, defaultdict
@@ -256,10 +258,12 @@ class JournalState:
                 self.not_tried[step] = [_EMPTY_SOAK]
 
     def _leave(self, target: TargetId) -> None:
+        """Note that the target is finished or skipped, so that the run may reach the next stage."""
         self.in_progress.discard(target.target)
         self._holding_stage.clear()
 
     def _reach(self, target: TargetId) -> None:
+        """Advance `stage_reached` to the target's stage, unless a step of the current one is still unfinished."""
         if not self._holding_stage:
             self.stage_reached = str(target.stage_id)
 

@@ -47,7 +47,10 @@ class LastApply:
 
     @staticmethod
     def decode(text: str) -> LastApply | None:
-        """None if the text is missing or invalid. Operators copy its values into commands."""
+        """Parse the stored text, or return None if it is missing or invalid.
+
+        Its values are validated because operators copy them into commands.
+        """
         last = decode_json(text, LastApply)
         if last is None:
             return None
@@ -64,6 +67,7 @@ def state_of_stop(error: UpgradeError) -> Literal["waiting", "paused", "failed"]
 
 def short_reason(message: str) -> str:
     """An error's first line, and the first item of a list that it introduces. A script's output is left out."""
+    # a script's output follows these words, as in "... exited 1. Last output:"
     first, _, rest = re.split(r"\W{0,2}(?:Last output|Its last lines)", message, maxsplit=1)[0].partition("\n")
     if first.endswith(":"):
         first += " " + rest.partition("\n")[0].strip()

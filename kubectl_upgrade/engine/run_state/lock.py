@@ -1,4 +1,9 @@
-"""The cluster's lock: a Lease that no other run may overwrite. It is read again before every change."""
+"""The cluster's lock: a Lease that no other run may overwrite. It is read again before every change.
+
+Three annotations identify the client that holds it: the run's ID, the *epoch*, which each takeover raises, and the hash
+of the *nonce*, a secret in that client's journal. A `Fence` has the same three values. The other annotations tell other
+machines how far the run has come.
+"""
 
 import hashlib
 import re
@@ -69,7 +74,10 @@ class Holder:
     progress: Progress | None = None
 
     def command_to_continue(self, own: ApplyCommand | None) -> ApplyCommand:
-        """`own`: the command in this machine's journal, if this machine can resume the run."""
+        """Return the `apply` command that continues this run, with the takeover or approval that it needs.
+
+        `own` is the command in this machine's journal, or None if this machine cannot resume the run.
+        """
         command = own or (self.last_apply or LastApply()).command
         if self.campaign is None or self.campaign.state == "manual":
             return replace(command, campaign="", take_over="" if own else self.run[:8])
@@ -247,7 +255,7 @@ async def note_step(cluster: Cluster, fence: Fence, step: str, progress: Progres
 
 
 async def note_progress(cluster: Cluster, fence: Fence, progress: Progress, ended: LastApply | None) -> None:
-    """The same between two targets, or when `apply` has `ended`."""
+    """Write into the lock how many nodes are done, and how `apply` has `ended`, if it has."""
     await _note(cluster, fence, lambda _: {_PROGRESS: progress.encode(), **_last_apply_annotation(ended)})
 
 
@@ -295,6 +303,10 @@ async def release(cluster: Cluster, fence: Fence) -> None:
 
 
 async def _note(cluster: Cluster, fence: Fence, annotate: _Annotate) -> None:
+    """Patch the annotations that `annotate` returns, and retry on a conflict.
+
+    Raises LockedError if the lock is lost.
+    """
     for _ in range(_TRIES):
         held = await require(cluster, fence)
         try:
@@ -305,7 +317,7 @@ async def _note(cluster: Cluster, fence: Fence, annotate: _Annotate) -> None:
 
 
 async def _patch(cluster: Cluster, held: Holder, annotations: Mapping[str, str], who: str = "") -> Holder:
-    """ConflictError when the lock has changed since it was read."""
+    """Set these annotations, and the holder if `who` is given. Raises ConflictError if `held` is out of date."""
     metadata = {"uid": held.uid, "resourceVersion": held.version, "annotations": dict(annotations)}
     spec = {"spec": {"holderIdentity": who}} if who else {}
     return _parse_holder(await cluster.patch(LOCK_PATH, {"metadata": metadata, **spec}))

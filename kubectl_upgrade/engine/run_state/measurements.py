@@ -1,4 +1,7 @@
-"""Reads the results of the availability probe from a journal, and finds the periods that they do not cover."""
+"""Reads the results of the availability probe from a journal, and finds the periods that they do not cover.
+
+The probe sends a small read and a small write to the API server at regular intervals, for as long as an `apply` runs.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -136,6 +139,7 @@ class Measurements:
         return sorted(periods, key=lambda period: period.since)
 
     def _gaps(self) -> Iterator[tuple[datetime, datetime]]:
+        """Yield the start and end of each period of the run that no apply has measured."""
         starts = [datetime.fromisoformat(total.run_began) for total in self.totals if total.run_began]
         covered = min([*starts, self._first] if self._first else starts, default=None)
         if covered is None or self._last is None:
@@ -147,6 +151,7 @@ class Measurements:
 
     def _split(self, since: datetime, until: datetime) -> Iterator[Unmeasured]:
         """Divide a gap by its reasons. The checks before an apply's probe starts count as time between applies."""
+        # a timeline: each reason holds from its time until that of the next entry
         parts: list[tuple[datetime, Reason]] = [(since, "another client")]
         periods = self.measured
         for apply in self._applies:

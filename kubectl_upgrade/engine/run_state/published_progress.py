@@ -12,7 +12,7 @@ from kubectl_upgrade.planfile.stages.targets import last_changes
 
 @dataclass(slots=True)
 class _LastChanges:
-    """Computed once, because that takes long for thousands of nodes."""
+    """For each node, the `hop/stage/target` after which it is done. Cached, because large plans make it slow."""
 
     targets: frozenset[str] | None = None
 

@@ -33,7 +33,7 @@ _SERVER_ERRORS = 500
 _TOO_MANY_REQUESTS = 429
 # most conditions hold within this time, so shorter waits are not printed
 _USUAL_SECONDS = 10
-# whoever finds the cause of a timeout replaces this
+# the advice of a timeout, until a caller finds its cause and replaces this
 GENERAL_FIX = "fix this problem, then run apply again to continue"
 
 
@@ -155,7 +155,10 @@ async def in_background(work: Coroutine[object, object, None]) -> AsyncIterator[
 
 
 async def run_limited[T](do: Callable[[T], Awaitable[object]], items: Iterable[T], at_once: int = 32) -> None:
-    """Call `do` for each item, in order. All items are tried, even after a failure; then the first error is raised."""
+    """Call `do` for each item, starting them in order and running up to `at_once` concurrently.
+
+    All items are tried, even after a failure. The error of the first item that failed is then raised.
+    """
     slots = asyncio.Semaphore(at_once)
 
     async def do_and_release(item: T) -> None:

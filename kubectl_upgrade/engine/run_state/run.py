@@ -155,7 +155,7 @@ class Run:
     failed_units: set[str] = field(default_factory=set)
     """systemd units whose failure this apply has reported"""
     clocks_ahead: Mapping[str, float] = field(default_factory=dict)
-    """as in Examined"""
+    """how many seconds each node's clock is ahead of this machine's; the key "" stands for the API servers"""
     has_readmission_findings: bool = False
     """pod-readmission has named pods in the plan or in this apply, so it is repeated before each kubelet's restart"""
     machines: Mapping[str, Machine] = field(init=False)

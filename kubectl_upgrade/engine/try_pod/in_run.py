@@ -1,4 +1,9 @@
-"""Runs the test pod's steps, and decides what a failure means for the other workers."""
+"""Runs the two steps that test whether a node can still start a pod.
+
+take-pod-baseline starts a test pod before the node is changed, and try-pod starts another one afterwards. The step
+table calls `run_pod_baseline` and `run_pod_test` for them. Both lead to `_run_with_pod`, in which `PodTestRunner`
+creates the pod, has the step's *action* (a script on the node) examine it, and deletes it.
+"""
 
 from collections import Counter
 from collections.abc import Collection
@@ -39,48 +44,60 @@ class _Outcomes:
     passed: set[str] = field(default_factory=set)
     """each `hop/pool` in which a node has started the pod"""
     notes: Counter[str] = field(default_factory=Counter)
-    """what was skipped and why → on how many workers"""
+    """for each note about a skipped test, the number of workers that it applied to"""
 
 
 def skips_pod_baseline(call: StepCall[TakePodBaseline]) -> bool:
-    """Control planes record a baseline only if the plan tests them."""
+    """Whether take-pod-baseline skips this target. It skips a control plane unless the plan tests those too."""
     return not (call.step.control_planes or isinstance(call.target, Worker))
 
 
 async def run_pod_baseline(call: StepCall[TakePodBaseline]) -> None:
-    """Run take-pod-baseline."""
+    """Run take-pod-baseline, which records on the node whether a pod starts there before any change."""
     async with action_runner(call) as (runner, action):
         await _run_with_pod(call, runner, action)
 
 
 async def run_pod_test(call: StepCall[TryPod], earlier_taints: Collection[str]) -> None:
-    """Run try-pod, and remember whether it could test this worker. Until a worker of the pool has passed, a failure
-    stops the run even within maxFailures, because the next workers would get the same change.
+    """Run try-pod, and raise StepError if the node fails it.
+
+    Until one worker of the pool has passed in this hop, a failure stops the run even within maxFailures, because the
+    next workers would get the same change.
+
+    `earlier_taints` are the keys of the taints that the node had just before its steps in this stage began. Those steps
+    have not caused them, so the test pod tolerates them.
     """
     run, passed = call.run, call.run.state(_Outcomes).passed
+    # all control planes count as one pool, whose name is empty
     pool = f"{call.id.hop}/{call.target.pool.name if isinstance(call.target, Worker) else ''}"
     try:
         lines = await _try_twice(call, earlier_taints)
     except StepError:
-        # an autoscaler may have deleted the drained node
+        # A Node that no longer exists says nothing about the others: an autoscaler may have deleted it.
         if pool not in passed and await run.api(lambda: read_node(run.world.cluster, call.target.name)) is not None:
             run.stop.ask(f"stopped because {call.stage_target} failed")
         raise
-    if Tag.TRIED.texts(lines):
+    if Tag.TRIED.texts(lines):  # the action also succeeds if it has skipped the test
         passed.add(pool)
 
 
 async def _try_twice(call: StepCall[TryPod], earlier_taints: Collection[str]) -> list[str]:
-    """Among many workers, some pod will fail by chance, so only the failure of a second pod counts."""
+    """Run try-pod, repeat it once with a new pod if its action fails, and return the action's output lines.
+
+    Among many workers, some pod will fail by chance, so only the second failure counts.
+    """
     async with action_runner(call) as (first, action):
         try:
             return await _run_with_pod(call, first, action, earlier_taints)
         except StepError:
+            # Do not retry if the action has not exited, as after a timeout, or if the run is stopping.
             if first.exited is None or call.run.stop.applies_to(call.target.name):
                 raise
     why = next(iter(Tag.FAILED.texts(first.printed.lines)), "the first one has failed")
     call.run.note(f"{call.target.name}: starting a second test pod: {why}")
     async with action_runner(call) as (second, action):
+        # A new runner knows only the attempts that preceded this call. Tell it of the one that has just failed, and
+        # allow a retry, which a campaign otherwise limits. It then starts the next attempt.
         second.last, second.may_retry = first.exited, lambda _: True
         return await _run_with_pod(call, second, action, earlier_taints)
 
@@ -88,7 +105,7 @@ async def _try_twice(call: StepCall[TryPod], earlier_taints: Collection[str]) ->
 async def _run_with_pod(
     call: StepCall[TakePodBaseline | TryPod], runner: ActionRunner, action: Action, earlier_taints: Collection[str] = ()
 ) -> list[str]:
-    """Run the step with a new pod, and return its action's output."""
+    """Run either step with a test pod, and return its action's output lines."""
     run = call.run
     scheduling = PodScheduling(
         cluster=run.cluster,
@@ -107,6 +124,7 @@ async def _run_with_pod(
         on_start=lambda start: run.state(PodStarts).by_node.update({call.target.name: start}),
         earlier_taints=earlier_taints,
     )
+    # When the step asks its context to run the action, it gets `pod_test.run`, which provides the pod first.
     context = step_context(run, call.target, call.id, partial(pod_test.run, call.step, action), call.recorded.append)
 
     def notify(line: str) -> None:

@@ -11,13 +11,13 @@ CONTAINER = "pause"
 
 
 def pod_name(short_run_id: str, node: str, pulls_for: str = "") -> str:
-    """The same for every attempt of a run, so that a resumed run finds the pod."""
+    """Return the test pod's name. It is the same for every attempt of a run, so that a resumed run finds the pod."""
     purpose = f"{node} {pulls_for}" if pulls_for else node
     return f"{NAME_PREFIX}-{short_run_id}-{_short_hash(purpose)}"
 
 
 def taint_name(taint: Json) -> str:
-    """As `kubectl taint` writes it, without the value."""
+    """Return `KEY:EFFECT`, as `kubectl taint` writes a taint without its value."""
     return f"{taint['key']}:{taint['effect']}"
 
 

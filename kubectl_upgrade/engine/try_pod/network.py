@@ -15,7 +15,10 @@ _QUOTED = 3
 
 
 def without_network(starts: Mapping[str, PodStart], network: Maybe[PodNetwork], names: Iterable[str]) -> dict[str, str]:
-    """The nodes whose network pods are not Ready, unless a test pod has a network there anyway; with the evidence."""
+    """Return the nodes whose network pods are not Ready, each with the evidence.
+
+    A node is left out if its test pod had a network anyway, or if it is full.
+    """
     evidence: dict[str, str] = {}
     if isinstance(network, Unknown):
         return evidence

@@ -33,7 +33,7 @@ class PodStart:
     has_network: bool = False
     """in this apply, the pod has reached a Service and resolved a name"""
     network_error: str = ""
-    """as in PodBaseline"""
+    """what has failed in the pod's test of its network; empty if nothing is known to have"""
 
     @staticmethod
     def prevented_by(error: NoPodError | UnschedulableError) -> PodStart:

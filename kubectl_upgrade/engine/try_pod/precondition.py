@@ -38,20 +38,23 @@ class _Receivers:
     nodes: Sequence[NodeObject]
     names: Sequence[str]
     starts: dict[str, PodStart]
+    """the result of each node's test pod. Further tests add to it"""
     network: Maybe[PodNetwork] = field(init=False)
 
     async def read_network(self) -> None:
         self.network = await self.run.api(lambda: read_pod_network(self.run.world.cluster, self.nodes))
 
     def disconnected(self) -> dict[str, str]:
+        """Return the receivers that have no pod network, each with the evidence."""
         return without_network(self.starts, self.network, self.names)
 
     def broken(self) -> list[str]:
+        """Return the receivers that have no pod network, or on which the test pod did not start."""
         disconnected = self.disconnected()
         return [name for name in self.names if name in disconnected or self._result(name) == "failed"]
 
     def usable(self) -> list[str]:
-        """Those that may work. A full node receives no pods, so it proves nothing either way."""
+        """Return the receivers that may work. A full node receives no pods, so it is neither usable nor broken."""
         broken = set(self.broken())
         return [name for name in self.names if name not in broken and self._result(name) != "full"]
 
@@ -67,6 +70,7 @@ class _Receivers:
         return ""
 
     async def errors(self, names: Collection[str]) -> str:
+        """Describe why pods fail on these nodes, in indented lines."""
         failed = [name for name in names if self._result(name) == "failed"]
         pods = {name: pod for name in failed[:_FEW] if (pod := self.starts[name].pod)}
         try:
@@ -82,7 +86,10 @@ class _Receivers:
 
 
 async def require_pods_to_start(run: Run, hop: Hop, stage: Stage) -> None:
-    """Follows the stage with take-pod-baseline. Raises PreflightError, or warns of the nodes on which pods fail."""
+    """Raise PreflightError if evicted pods would have nowhere to run. Otherwise warn of the nodes on which pods fail.
+
+    This follows the stage with take-pod-baseline, which has started a test pod on each node.
+    """
     if run.history.changed_nodes(run.plan):
         return  # a partial upgrade would be worse than continuing
     starts = run.state(PodStarts).by_node
@@ -124,6 +131,7 @@ def _is_drained(plan: Plan, name: str) -> bool:
 
 
 def _why_not_required(plan: Plan) -> str:
+    """Return why this plan continues even if no pod can start, or "" if it has to stop."""
     if not plan.steps_of(DrainNode):
         return "the plan drains no node"
     if plan.is_rollback:

@@ -1,7 +1,8 @@
 """Verifies that a node which could pull an image before its reboot can still do so afterwards.
 
 A timeout or a failed lookup looks the same whether the node or the registry is at fault. A node is therefore blamed
-only if another one pulls the same image, both before and after its last attempts.
+only if another one, the *witness*, pulls the same image both before and after its last attempts. The *baseline* is the
+node's own pull before its drain.
 """
 
 import re
@@ -48,7 +49,7 @@ class _Pull(NamedTuple):
 
 @dataclass(slots=True)
 class _Baselines:
-    """Those of this apply."""
+    """How many nodes could not pull even before their drain, in this apply."""
 
     failed: int = 0
 
@@ -111,13 +112,13 @@ async def _find_witness(call: StepCall[Step], image: str) -> str:
 
 
 async def _idle_nodes(run: Run, tested: str) -> list[str]:
-    """Those that the run reaches last come first."""
+    """Return the plan's other nodes that are Ready and not cordoned. Those that the run reaches last come first."""
     usable = {node.name for node in await run.api(run.node_list.fresh) if node.ready and not node.cordoned} - {tested}
     return [node.name for node in reversed(node_targets(run.plan)) if node.name in usable]
 
 
 async def _retry(call: StepCall[Step], image: str) -> _Pull:
-    """Each attempt has a new pod, which avoids the kubelet's back-off."""
+    """Repeat the pull until it stops failing or time runs out. Each attempt has a new pod, which avoids back-off."""
     pull, clock = _Pull("inconclusive"), call.run.world.clock
 
     async def failure() -> str | None:
@@ -156,7 +157,10 @@ async def _pull(call: StepCall[Step], node: str, image: str, seconds: int = _PUL
 
 
 def _judge(pod: Json) -> _Pull | None:
-    """None until the kubelet has reported the result. A bare ImagePullBackOff does not say whose fault it is."""
+    """Return the result of the pod's pull, or None until the kubelet has reported it.
+
+    A bare ImagePullBackOff is no result, because it does not say whose fault it is.
+    """
     status = pod.get("status", {})
     if status.get("phase") == "Failed":
         return _Pull("inconclusive", visible(f"the kubelet has rejected the test pod: {status.get('reason')}"))

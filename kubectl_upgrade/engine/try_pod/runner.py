@@ -44,7 +44,7 @@ class PodTestRunner:
     act: Callable[[Action], Awaitable[str]]
     """runs an action on the node, and returns its output"""
     last: Attempt | None = None
-    """if this attempt is still running, it keeps its pod"""
+    """the action's latest attempt on the node. If it is still running, `run` attaches to it and creates no new pod"""
     warn: Callable[[str], None] = lambda _: None
     """receives the reason why the baseline has no pod"""
     on_start: Callable[[PodStart], None] = lambda _: None
@@ -78,6 +78,7 @@ class PodTestRunner:
         return output
 
     async def _take_baseline(self, action: Action, test_facts: Maybe[PodTest], namespace: str) -> str:
+        """Schedule a pod that tolerates the node's current taints, and have the action record the result."""
         if isinstance(test_facts, Unknown):
             return await self._skip_baseline(action, test_facts.reason, PodStart("untested"))
         taints = blocking_taints(await self.scheduling.read_node())
@@ -94,10 +95,11 @@ class PodTestRunner:
         return output
 
     async def _report_start(self, output: str, namespace: str) -> None:
+        """Tell `on_start` whether the baseline's pod has started, and whether its network works."""
         lines = output.splitlines()
         if Tag.TRIED.texts(lines) and not Tag.NOT_TRIED.texts(lines):
             self.on_start(PodStart("started", has_network=True))
-        elif Tag.TRIED.texts(lines):
+        elif Tag.TRIED.texts(lines):  # the pod has started, but has not passed the test of its network
             test_facts = await self._read_node()
             baseline = test_facts.baseline if isinstance(test_facts, PodTest) else None
             self.on_start(PodStart("started", network_error=baseline.network_error if baseline else "has no network"))
@@ -110,6 +112,7 @@ class PodTestRunner:
         return await self._act(action, "skipped", *_words(why))
 
     async def _try_pod(self, step: TryPod, action: Action, test_facts: Maybe[PodTest]) -> str:
+        """Schedule a pod that tolerates only the taints from before the change, and have the action judge it."""
         if isinstance(test_facts, Unknown):
             return await self._act(action, "skipped", *_words(test_facts.reason))
         baseline = test_facts.baseline
@@ -132,7 +135,10 @@ class PodTestRunner:
             return await self._act(action, "pod", uid)
 
     async def _report_unschedulable(self, action: Action, message: str, tolerated: Sequence[Json]) -> str:
-        """Newer schedulers do not name the taints in their message."""
+        """Tell the action that the pod cannot be scheduled, and add the scheduler's message to its failure.
+
+        The new taints are added too, because newer schedulers do not name them.
+        """
         taints = blocking_taints(await self.scheduling.read_node())
         new = sorted({*map(taint_name, taints)} - {*map(taint_name, tolerated)})
         try:

@@ -41,7 +41,7 @@ _MOST_BASELINES = 10
 
 @dataclass(slots=True)
 class _Tests:
-    """Those of this apply. Drains that start together share one."""
+    """The tests of the scheduler in this apply. Drains that start together share one."""
 
     one_at_a_time: asyncio.Lock = field(default_factory=asyncio.Lock)
     passed: int = 0
@@ -72,6 +72,10 @@ async def require_scheduler(drain: StepCall[Step]) -> None:
 
 
 async def _judge(drain: StepCall[Step], scheduling: PodScheduling, namespace: str) -> None:
+    """Wait for the scheduler to respond to the pod, and raise StepError if it does not.
+
+    It only warns if the scheduler has not placed any test pod in this run, because the run is then not the cause.
+    """
     run, tests = drain.run, drain.run.state(_Tests)
     if not await _responds(drain, scheduling, namespace, BASELINE_SCHEDULING_SECONDS):
         if not await _has_placed_a_pod(run):
@@ -115,7 +119,10 @@ async def _responds(drain: StepCall[Step], scheduling: PodScheduling, namespace:
 
 
 async def _has_placed_a_pod(run: Run) -> bool:
-    """The nodes have their baselines even if this client has taken the run over."""
+    """Whether the scheduler has placed a test pod in this run.
+
+    After a takeover the journal does not know, but the nodes still have the results of take-pod-baseline.
+    """
     starts = run.state(PodStarts).by_node.values()
     if not run.history.has_placed_test_pod and not any(start.result in {"started", "failed"} for start in starts):
         hosts = await probe_hosts(run.world.nodes, list(run.machines.values())[:_MOST_BASELINES], ("pod-test",))

@@ -45,7 +45,7 @@ class PodScheduling:
     node: str
     progress: Callable[[str], None]
     pulls_for: str = ""
-    """as in pod_manifest"""
+    """if the pod tests an image pull, the node that this test is about; otherwise empty"""
 
     async def choose_namespace(self) -> str:
         """The namespace for test pods if an administrator has created it, otherwise kube-system."""
@@ -117,7 +117,10 @@ class PodScheduling:
             await self.cluster.delete(self._path(namespace), uid=pod["metadata"]["uid"])
 
     async def _create(self, post: Callable[[str, Json], Awaitable[Json]], manifest: Json) -> Json:
-        """Replaces the pod of an interrupted attempt, which proves nothing about the node's current state."""
+        """Send the pod with `post`.
+
+        A pod that an interrupted attempt has left is replaced, because it proves nothing.
+        """
         namespace = manifest["metadata"]["namespace"]
         try:
             return await post(_pods_in(namespace), manifest)
@@ -159,7 +162,10 @@ class PodScheduling:
         return await retry_api(self.clock, send)
 
     def _refusal(self, error: ApiError) -> str:
-        """The same text for all nodes, so that it can be reported once."""
+        """Describe why the API server has refused the pod.
+
+        The text omits the pod's name, so it is reported only once.
+        """
         if error.status == HTTPStatus.FORBIDDEN and (denied := re.search(r"cannot (\w+) resource", error.message)):
             return f"you lack the permission to {denied[1]} pods. Apply the roles from kubectl upgrade-cp rbac"
         message = error.message.replace(pod_name(self.short_run_id, self.node, self.pulls_for), NAME_PREFIX)

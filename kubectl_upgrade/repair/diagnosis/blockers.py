@@ -20,7 +20,7 @@ MAX_CLOCK_OFFSET = 300
 
 
 def wrong_cluster(survey: Survey, leads: Leads) -> Iterator[PreflightEntry]:
-    """The CA alone is no proof where several clusters share one."""
+    """Yield blockers if the nodes may not belong to the kubeconfig's cluster. Several clusters can share one CA."""
     nodes, fix = survey.control_planes, "name a control plane of this cluster with --host ADDRESS"
     node_names = some_of([node.name for node in nodes])
     if len({node.services.service_account_key for node in nodes}) > 1:
@@ -35,7 +35,7 @@ def wrong_cluster(survey: Survey, leads: Leads) -> Iterator[PreflightEntry]:
 
 
 def wrong_clock(node: NodeState, result: Result) -> Iterator[PreflightEntry]:
-    """A wrong clock makes valid certificates look expired."""
+    """Yield a finding if the node's clock is wrong, which can make valid certificates look expired."""
     if abs(node.clock_offset) > MAX_CLOCK_OFFSET:
         direction = "ahead of" if node.clock_offset > 0 else "behind"
         message = f"its clock is {duration(abs(node.clock_offset))} {direction} this machine's"
@@ -43,7 +43,7 @@ def wrong_clock(node: NodeState, result: Result) -> Iterator[PreflightEntry]:
 
 
 def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
-    """What keeps a control plane from running, whatever its certificates and data."""
+    """Yield blockers for a wrong clock, a read-only or full disk, a missing manifest and an expired CA."""
     name, services = node.name, node.services
     yield from wrong_clock(node, "blocker")
     for directory in node.limits.read_only:
@@ -67,7 +67,7 @@ def broken_machine(node: NodeState) -> Iterator[PreflightEntry]:
 
 
 def must_not_start(node: NodeState) -> Iterator[PreflightEntry]:
-    """Fixing another blocker could start a member that has lost its data."""
+    """Yield a blocker if the node's etcd member has lost its data, because fixing another blocker could start it."""
     if node.etcd and not node.etcd.can_start and not node.services.held:
         message = "etcd has no usable data, and would form an empty cluster if it started"
         fix = "before you fix anything else, run systemctl stop kubelet on the node, and leave it stopped"
@@ -75,7 +75,10 @@ def must_not_start(node: NodeState) -> Iterator[PreflightEntry]:
 
 
 def too_old_to_join(survey: Survey, etcd: EtcdRepair) -> Iterator[PreflightEntry]:
-    """After an interrupted upgrade, members differ. etcd adopts the lowest version of those that remain."""
+    """Yield a blocker for each member whose etcd is older than the cluster that it would have to join.
+
+    Versions differ after an interrupted upgrade. The cluster adopts the lowest version of the members that remain.
+    """
     members = {node.name: node.etcd for node in survey.control_planes if node.etcd}
     if etcd.restore:
         first = max((members[copy.node] for copy in etcd.restore.copies), key=lambda member: member.minor)
@@ -89,7 +92,7 @@ def too_old_to_join(survey: Survey, etcd: EtcdRepair) -> Iterator[PreflightEntry
 
 
 def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
-    """The node has to sign certificates with these CAs."""
+    """Yield a blocker for each of the `needed` CAs whose private key is not on the node."""
     for ca in sorted(needed - {ca.name for ca in node.certificates.authorities if ca.key}):
         fix = "sign new certificates with your external CA; `kubeadm certs generate-csr` writes the requests"
         message = f"expired certificates cannot be renewed, because {ca}.key is not on this node"
@@ -97,7 +100,7 @@ def external_ca(node: NodeState, needed: set[str]) -> Iterator[PreflightEntry]:
 
 
 def _cannot_try(survey: Survey, restore: Restore, size: int) -> Iterator[PreflightEntry]:
-    """The trial runs on the node with the newest copy."""
+    """Yield what prevents or endangers the trial restore, which runs on the node with the newest copy."""
     node = survey.nodes[min(restore.copies, key=lambda copy: (-copy.revision, copy.node)).node]
     if sockets := node.limits.abstract_sockets:
         message = f"the trial's private network cannot reach the KMS plugin at the abstract socket {some_of(sockets)}"
@@ -117,7 +120,10 @@ def _cannot_try(survey: Survey, restore: Restore, size: int) -> Iterator[Preflig
 
 
 def cannot_replace_data(survey: Survey, etcd: EtcdRepair, size: int) -> Iterator[PreflightEntry]:
-    """Nodes need space for the new data, its copies and the backup. `size`: of the database, in bytes."""
+    """Yield what prevents the repair on each node: too little free space, a small quota, or unsupported settings.
+
+    `size` is that of etcd's database, in bytes.
+    """
     sources = {copy.node for copy in etcd.restore.copies} if etcd.restore else set()
     if etcd.restore and etcd.restore.trial:
         yield from _cannot_try(survey, etcd.restore, size)

@@ -1,4 +1,9 @@
-"""Turns what was found on the nodes into a repair plan."""
+"""Turns what was found on the nodes into a repair plan. Start reading at `diagnose`.
+
+A *finding* is one line of the plan's diagnosis; one whose result is `blocker` prevents any repair. A control plane is
+*absent* if some source, such as etcd's member list, names it but it could not be inspected. It is *gone* only once the
+operator has confirmed, with --exclude and a waiver, that it will not return. The plan then removes it.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -34,15 +39,22 @@ class Choices:
     """What the operator has decided."""
 
     restore: str = ""
+    """from --restore: the name of a backup or the path of a snapshot. Empty if none was given"""
     excluded: frozenset[str] = frozenset()
+    """from --exclude: the names or addresses of the control planes that are gone"""
     waivers: tuple[GoneWaiver, ...] = ()
     trial: bool = True
+    """whether a restore is tested before it replaces any data"""
     renews_workers: bool = False
-    """the plan that is being applied does, so there is a repair even if no worker was inspected"""
+    """the plan that is being applied renews workers' certificates, so a repair is due even if none was inspected"""
 
 
 def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
-    """The plan that loses least. It has no stages if the cluster is healthy, or if a finding blocks it."""
+    """Return the repair plan that loses the least data. It has no stages if the cluster is healthy, or is blocked.
+
+    `survey` is what was observed on the nodes. `leads` is what was known beforehand, from the kubeconfig, --host and
+    earlier commands.
+    """
     nodes = survey.control_planes
     findings = [
         *blockers.wrong_cluster(survey, leads),
@@ -55,9 +67,10 @@ def diagnose(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
         findings += outsiders_must_not_start(survey)
         findings += node_causes.of_workers(survey, findings)
         return replace(plan, diagnosis=tuple(findings))
-    renewal = _renewal(nodes, findings)
-    etcd = _etcd(survey, choices, findings, renews=renewal is not None)
-    workers = tuple(_workers(survey, leads, findings))
+    # Each of these three returns its part of the plan, and also appends to `findings`.
+    renewal = _plan_renewal(nodes, findings)
+    etcd = _plan_etcd_repair(survey, choices, findings, renews=renewal is not None)
+    workers = tuple(_plan_workers(survey, leads, findings))
     repairs = bool(renewal or etcd or workers or choices.renews_workers)
     findings += node_causes.unexplained_faults(survey, findings, repairs=repairs)
     findings += _unfinished_runs(nodes)
@@ -74,9 +87,11 @@ def _is_blocked(findings: list[PreflightEntry]) -> bool:
 
 
 def _empty_plan(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
+    """Return a plan that describes the cluster and repairs nothing. Raises PreflightError if its version is unknown."""
     nodes = survey.control_planes
     versions = [node.services.version for node in nodes if node.services.version]
     if not versions:
+        # if the cause is known, report the first one
         for entry in (cause for node in nodes for cause in node_causes.before_etcd(node)):
             raise PreflightError(f"{entry.node}: {entry.message}", fix=entry.fix)
         raise PreflightError(
@@ -101,13 +116,17 @@ def _empty_plan(survey: Survey, leads: Leads, choices: Choices) -> RepairPlan:
     )
 
 
-def _expiry(node: NodeState) -> PreflightEntry:
+def _expiry_warning(node: NodeState) -> PreflightEntry:
     expired = node.expired()
     message = f"valid only until {timestamp(min(expired.values()))[:10]}: {some_of([*expired], 4)}"
     return finding("warn", "expired-certificates", node.name, message, "the plan renews them")
 
 
-def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal | None:
+def _plan_renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal | None:
+    """Plan the renewal of the control planes' expired certificates, or return None if there are none.
+
+    Appends to `findings` a warning for each such node, and a blocker if it lacks the key of a CA that has to sign.
+    """
     expired = [node for node in nodes if node.expired()]
     if not expired:
         return None
@@ -117,28 +136,40 @@ def _renewal(nodes: list[NodeState], findings: list[PreflightEntry]) -> Renewal 
             for certificate in node.certificates.certificates
             if certificate.name in node.expired()
         }
-        findings += (_expiry(node), *blockers.external_ca(node, needed))
+        findings += (_expiry_warning(node), *blockers.external_ca(node, needed))
+    # A renewal restarts the node's control plane. Nodes whose API server is already down are renewed `together`: they
+    # have no availability to lose, and no etcd member regains quorum until its peers have valid certificates too. Nodes
+    # that still serve are renewed `in_turn`, one at a time, so that they are never all down at once.
     return Renewal(
         together=tuple(node.name for node in expired if not node.serves),
         in_turn=tuple(node.name for node in expired if node.serves),
         kubelets=tuple(node.name for node in expired if {"kubelet", "kubelet.conf"} & node.expired().keys()),
+        # a member that has lost its data must not start, because it could form an empty cluster
         keep_stopped=tuple(n.name for n in expired if n.etcd and proven_loss(n, n.etcd)),
     )
 
 
-def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, renews: bool) -> EtcdRepair | None:
+def _plan_etcd_repair(
+    survey: Survey, choices: Choices, findings: list[PreflightEntry], *, renews: bool
+) -> EtcdRepair | None:
+    """Plan the repair of etcd and the removal of control planes that are gone, and append the reasons to `findings`.
+
+    Returns None if nothing needs a repair, if it is blocked, or if it has to wait because this plan `renews`
+    certificates.
+    """
     etcd = EtcdDiagnosis(survey, findings)
     restores = bool(choices.restore) or etcd.needs_restore
-    # A restore founds a new cluster, so it also has to account for what only an outdated source knows.
-    absent = {_name_of(missing, choices): missing for missing in survey.absent() if missing.current or restores}
+    # A restore creates a new etcd cluster, so it must also account for the control planes that only a possibly outdated
+    # source names.
+    absent = {_name_of(host, choices): host for host in survey.absent() if host.current or restores}
     if renews and not restores:
         # the members cannot be judged until they can connect to each other again
         fix = "this plan only renews the certificates of the others; plan again afterwards"
         findings += (
-            finding("warn", "control-plane-gone", n, _why_absent(survey, missing), fix) for n, missing in absent.items()
+            finding("warn", "control-plane-gone", n, _why_absent(survey, host), fix) for n, host in absent.items()
         )
         return None
-    findings += _absent(survey, absent, choices)
+    findings += _absence_findings(survey, absent, choices)
     if _is_blocked(findings):
         stopped = (node for node in survey.control_planes if node.services.kubelet != "active")
         findings += (
@@ -146,6 +177,7 @@ def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, r
             *(blocker for n in stopped for blocker in blockers.must_not_start(n)),
         )
         return None
+    # Nothing blocks, so the operator has excluded every absent control plane.
     gone = tuple(sorted(filter(is_node_name, absent)))
     if choices.restore:
         repair = etcd.from_snapshot(choices.restore, gone, trial=choices.trial)
@@ -157,7 +189,11 @@ def _etcd(survey: Survey, choices: Choices, findings: list[PreflightEntry], *, r
 
 
 def _name_of(absent: Absent, choices: Choices) -> str:
-    """`--exclude` takes the name of its Node or its member, or its address. A plan cannot have colons in a name."""
+    """Return the name that findings and the plan use for an absent control plane.
+
+    --exclude accepts the name of its Node or its etcd member, or its address, and the one that the operator has used is
+    preferred. Colons, as in an IPv6 address, are replaced because a plan allows none in a name.
+    """
     return min(absent.aliases & choices.excluded, default=absent.machines[0].name).replace(":", "-")
 
 
@@ -167,28 +203,32 @@ def _why_absent(survey: Survey, absent: Absent) -> str:
     return reason if absent.current else f"it is a control plane according to {absent.source}; {reason}"
 
 
-def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iterator[PreflightEntry]:
-    """Unreachable does not mean dead, so only the operator can declare a control plane gone."""
-    for name, missing in absent.items():
-        reason = _why_absent(survey, missing)
-        if survey.damaged.intersection(missing.machines):
+def _absence_findings(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iterator[PreflightEntry]:
+    """Yield a finding for each absent control plane, and for each --exclude that matches none.
+
+    Unreachable does not mean dead, so each one blocks until the operator declares it gone. If the machine or its etcd
+    member still responds, it blocks even then.
+    """
+    for name, host in absent.items():
+        reason = _why_absent(survey, host)
+        if survey.damaged.intersection(host.machines):
             fix = "restore its files (see `kubectl upgrade-cp explain guides/recovery`), or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif survey.listening & missing.addresses:
+        elif survey.listening & host.addresses:
             fix = "its etcd member is running, so restore ssh access to it, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-        elif {name, *missing.aliases} & choices.excluded and choices.waivers:
+        elif {name, *host.aliases} & choices.excluded and choices.waivers:
             yield finding("waived", "control-plane-gone", name, reason, "the plan removes it from the cluster")
         else:
             start = "start it"
-            if survey.members and not any({member.name, member.host} & missing.aliases for member in survey.members):
+            if survey.members and not any({member.name, member.host} & host.aliases for member in survey.members):
                 start = "it is no longer an etcd member, so start it only with its kubelet disabled"
             fix = (
                 f"{start}, or fix the login. Only if it is switched off for good and will be wiped, add "
                 f"--exclude {name} --waive '{GONE}=REASON@until=YYYY-MM-DD'"
             )
             yield finding("blocker", "control-plane-gone", name, reason, fix)
-    for name in sorted(choices.excluded.difference(absent, *(missing.aliases for missing in absent.values()))):
+    for name in sorted(choices.excluded.difference(absent, *(host.aliases for host in absent.values()))):
         if name in survey.nodes:
             fix = "plan without --exclude, or switch the machine off"
             yield finding("blocker", "control-plane-gone", name, "it is excluded, but it is reachable", fix)
@@ -198,8 +238,11 @@ def _absent(survey: Survey, absent: dict[str, Absent], choices: Choices) -> Iter
             )
 
 
-def _workers(survey: Survey, leads: Leads, findings: list[PreflightEntry]) -> Iterator[RepairNode]:
-    """The workers whose kubelets need a certificate. No worker blocks the repair of the control plane."""
+def _plan_workers(survey: Survey, leads: Leads, findings: list[PreflightEntry]) -> Iterator[RepairNode]:
+    """Yield the workers whose kubelets need a new certificate and can get one. Appends to `findings` as it is consumed.
+
+    None of those findings is a blocker, because a worker must not prevent the repair of the control plane.
+    """
     wanted = {*survey.listed("worker"), *leads.workers}
     for machine, reason in survey.failures.items():
         if machine.name not in survey.nodes and (machine in wanted or machine.address in leads.hosts):
@@ -211,11 +254,12 @@ def _workers(survey: Survey, leads: Leads, findings: list[PreflightEntry]) -> It
             obstacles += no_key
         findings += (obstacle for obstacle in obstacles if obstacle not in findings)
         if node.expired() and not obstacles:
-            findings.append(_expiry(node))
+            findings.append(_expiry_warning(node))
             yield RepairNode(name=node.name, address=node.machine.address)
 
 
 def _unfinished_runs(nodes: list[NodeState]) -> Iterator[PreflightEntry]:
+    """Yield a note for each upgrade or repair that the nodes still record as in progress."""
     for run in sorted({node.run for node in nodes if node.run}):
         if run.endswith(REPAIR_RUN_SUFFIX):
             fix = "apply its plan again to continue it; applying this plan on the same machine ends it instead"

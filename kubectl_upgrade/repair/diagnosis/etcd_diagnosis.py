@@ -1,4 +1,9 @@
-"""Chooses the repair of etcd that loses least."""
+"""Chooses the repair of etcd that loses the least data.
+
+There are three: `without_restore` replaces single members while etcd has quorum, `from_members` restores quorum from a
+surviving member's data, and `from_snapshot` restores a backup. In all of them, `gone` names the control planes that the
+operator has declared lost for good, which the repair removes.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
@@ -27,19 +32,22 @@ _STALE_REVISIONS = 1000
 
 @dataclass(slots=True)
 class EtcdDiagnosis:
-    """Each method returns a repair, or None if there is none, and adds its reasons to `findings`."""
+    """Plans a repair of etcd. Its methods append their reasons and blockers to the caller's list `findings`.
+
+    The three public methods return None if no repair is needed or possible.
+    """
 
     survey: Survey
     findings: list[PreflightEntry]
     members: dict[str, Etcd] = field(init=False)
-    """by the name of their node"""
+    """the etcd member of each control plane that was inspected, by node name"""
 
     def __post_init__(self) -> None:
         self.members = {node.name: node.etcd for node in self.survey.control_planes if node.etcd}
 
     @property
     def needs_restore(self) -> bool:
-        """Would etcd lack quorum even if every member ran whose data is not proven to be lost?"""
+        """Whether etcd would lack quorum even if every member that can keep its data were running."""
         viable = [name for name in self.members if not self._reason_to_replace(name)]
         return bool(self.members) and not self.survey.has_quorum and len(viable) < self.survey.majority
 
@@ -115,7 +123,10 @@ class EtcdDiagnosis:
         return self._restore(source, copies, gone, trial=trial)
 
     def _warn_of_damaged_copies(self, intact: dict[str, Data]) -> None:
-        """If only the write-ahead log is damaged, the database alone can still be restored."""
+        """Warn that all recent copies are damaged, and name the newest of the older, `intact` ones.
+
+        This does not block: if only the write-ahead log is damaged, the database alone can still be restored.
+        """
         fix = f"if `apply` finds it unusable, {self._backups()}"
         if intact:
             name = max(intact, key=lambda name: intact[name].revision)
@@ -126,7 +137,9 @@ class EtcdDiagnosis:
         self.findings.append(finding("warn", "restore-source", "", "the newest data is at least partly damaged", fix))
 
     def _restore(self, source: str, copies: dict[str, Data], gone: tuple[str, ...], *, trial: bool) -> EtcdRepair:
-        # any member can join the cluster of the oldest etcd
+        """Build the restore from `source`. `copies` has the usable data of each node, by node name."""
+        # A newer etcd can join the cluster of an older one, but not the reverse. So prefer the copies on the nodes with
+        # the oldest etcd, unless that would lose revisions.
         lowest = min(member.minor for member in self.members.values())
         oldest = {name: data for name, data in copies.items() if self.members[name].minor == lowest}
         needed = max(data.revision for data in copies.values()) if source == MEMBERS else 0
@@ -139,12 +152,17 @@ class EtcdDiagnosis:
         return self._completed(EtcdRepair(restore=restore, gone=gone), copies.values())
 
     def _completed(self, repair: EtcdRepair, data: Iterable[Data]) -> EtcdRepair:
+        """Add the current members' IDs to the repair, and report what would prevent it on the nodes."""
         self.findings += cannot_replace_data(self.survey, repair, max((copy.size for copy in data), default=0))
         self.findings += too_old_to_join(self.survey, repair)
         return replace(repair, members=tuple(member.id for member in self.survey.members))
 
     def _is_one_cluster(self) -> bool:
-        """Is it certain which members have the right data? Intact data gives way only to that of more members."""
+        """Whether it is certain which members have the right data. If not, add a blocker that lets the operator choose.
+
+        It is uncertain if members with quorum belong to different clusters, if another member has much newer data than
+        they have, or if at least as many nodes have intact data outside the member list as inside it.
+        """
         survey = self.survey
         data = {name: member.data for name, member in self.members.items() if member.data}
         clusters: dict[object, list[str]] = {}
@@ -170,7 +188,7 @@ class EtcdDiagnosis:
         return not groups[1:]
 
     def _has_compared_hashes(self) -> bool:
-        """Is it known which members the alarm CORRUPT is about?"""
+        """Whether the members' hashes show which of them the alarm CORRUPT is about. If not, add blockers."""
         unknown = {
             name: member.unverified for name, member in self.members.items() if member.quorum and member.unverified
         }
@@ -190,7 +208,7 @@ class EtcdDiagnosis:
         return reason_to_replace(self.survey, self.survey.nodes[name], self.members[name])
 
     def _needs_new_data(self, node: NodeState, member: Etcd) -> bool:
-        """Also reports a member that is not healthy."""
+        """Whether the member has to be replaced. Also adds a finding if it is not healthy."""
         if reason := self._reason_to_replace(node.name):
             loss = "no data is lost"
             if is_outsider(self.survey, node):
@@ -207,7 +225,11 @@ class EtcdDiagnosis:
         return member.running and len(running) < self.survey.majority and not cut_off_from(self.survey, node)
 
     def _require_readable_version(self, source: str) -> None:
-        """The manifests stay, and an API server reads only the data of its own minor version and the previous one."""
+        """Add a blocker for each API server that cannot read this backup.
+
+        A restore keeps the manifests, and an API server reads only the data of its own minor version and the previous
+        one.
+        """
         for node in self.survey.control_planes:
             images = (backup.images.get("kube-apiserver", "") for backup in node.backups if backup.name == source)
             then, now = image_version(next(images, "")), node.services.version
@@ -220,6 +242,7 @@ class EtcdDiagnosis:
                 self.findings.append(finding("blocker", "restore-source", node.name, message, fix))
 
     def _backups(self) -> str:
+        """Return the advice to restore a backup, with a list of those that the nodes have."""
         made = {backup.name: backup.made for node in self.survey.control_planes for backup in node.backups}
         own = "copy your own snapshot to a control plane and add --restore /PATH"
         if not made:

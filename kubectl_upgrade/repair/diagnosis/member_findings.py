@@ -1,4 +1,4 @@
-"""Says what is wrong with one etcd member, and whether that justifies new data."""
+"""Says what is wrong with one etcd member, and whether that justifies replacing its data."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -15,7 +15,7 @@ from kubectl_upgrade.text.formatting import some_of
 
 
 def proven_loss(node: NodeState, member: Etcd) -> str:
-    """Why the member cannot run with its data, whatever the others do. Empty without proof."""
+    """Return why the member cannot run with its data, whatever the others do, or "" if nothing proves that."""
     if node.services.held:
         return "an unfinished repair has stopped this control plane"
     if member.empty:
@@ -34,7 +34,10 @@ def is_outsider(survey: Survey, node: NodeState) -> bool:
 
 
 def outsiders_must_not_start(survey: Survey) -> Iterator[PreflightEntry]:
-    """Fixing another blocker could revive an old cluster next to the current one."""
+    """Yield a blocker for each node without quorum that has the data of a removed member or another cluster.
+
+    Its kubelet has to be stopped first: fixing another blocker could revive an old cluster next to the current one.
+    """
     for node in survey.control_planes:
         if node.etcd and not node.etcd.quorum and is_outsider(survey, node):
             fix = "before you fix anything else, run `systemctl stop kubelet` on the node, and leave it stopped"
@@ -42,7 +45,7 @@ def outsiders_must_not_start(survey: Survey) -> Iterator[PreflightEntry]:
 
 
 def reason_to_replace(survey: Survey, node: NodeState, member: Etcd) -> str:
-    """Empty if the member has to keep its data."""
+    """Return why the member has to rejoin with new data, or "" if it has to keep its data."""
     if loss := proven_loss(node, member):
         return loss
     if member.quorum:
@@ -57,7 +60,7 @@ def reason_to_replace(survey: Survey, node: NodeState, member: Etcd) -> str:
 
 
 def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> PreflightEntry:
-    """The blocker for a member that has no quorum, although nothing shows that its data is damaged."""
+    """Return the blocker for a member that has no quorum, although nothing shows that its data is damaged."""
     cause = why_etcd_is_down(node)
     # The kubelet syncs etcd's mirror pod before it starts etcd, and an API server can take minutes to reconnect.
     unblock_kubelet = ""
@@ -74,6 +77,7 @@ def down_with_its_data(survey: Survey, node: NodeState, member: Etcd) -> Preflig
             fix += "; then run `systemctl restart kubelet` on the node to skip etcd's back-off"
         cause = replace(cause, message=message, fix=fix + unblock_kubelet)
     elif not member.running and "tocommit" in cause.message:
+        # etcd has panicked with "tocommit(N) is out of range [lastIndex(M)]".
         # The leader remembers entries that this member has lost, for example because its disk was rolled back.
         cause = replace(cause, fix=f"to replace its outdated data, {discard_data}")
     elif not member.running and member.unverified:
@@ -108,7 +112,7 @@ def cut_off_from(survey: Survey, node: NodeState) -> list[str]:
 
 
 def wrong_peer_url(survey: Survey, node: NodeState) -> Iterator[PreflightEntry]:
-    """A member's manifest does not update its entry in the member list."""
+    """Warn if the manifest and the member list have different peer URLs. Editing the one does not update the other."""
     listed = survey.member_of(node)
     if node.etcd and listed and listed.peer_url != node.etcd.peer_url:
         message = f"etcd's member list has the peer URL {listed.peer_url}, but its manifest has {node.etcd.peer_url}"

@@ -1,4 +1,8 @@
-"""Turns the cause of each node's failure into a finding, and decides whether that blocks a repair."""
+"""Turns the cause of each node's failure into a finding, and decides whether that blocks a repair.
+
+A node's health is tested as a chain of *links*, from the container runtime to the pod network, in which each link needs
+the earlier ones. The *cause* is the first broken link.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -35,7 +39,10 @@ def _finding(result: Result, node: NodeState, cause: Cause) -> PreflightEntry:
 
 
 def before_etcd(node: NodeState) -> Iterator[PreflightEntry]:
-    """What keeps a control plane from running, whatever its certificates and data."""
+    """Yield a blocker if the runtime, the kubelet or an unparsable manifest keeps the control plane from running.
+
+    Neither new certificates nor new etcd data would fix those.
+    """
     if not isinstance(node.health, Health):
         return
     obstacles = tuple(
@@ -69,11 +76,15 @@ def why_etcd_is_down(node: NodeState) -> PreflightEntry:
 def unexplained_faults(
     survey: Survey, prior_findings: Sequence[PreflightEntry], *, repairs: bool
 ) -> list[PreflightEntry]:
-    """The faults that `prior_findings` do not explain. They block only if the plan `repairs` nothing."""
+    """Return findings for the faults of nodes that `prior_findings` do not explain.
+
+    They are warnings if the plan `repairs` something, which may fix them too. Otherwise they are blockers.
+    """
     result: Result = "warn" if repairs else "blocker"
     # a warning accounts for a node only if the plan acts on it, or is blocked anyway
     decided = repairs or any(entry.result == "blocker" for entry in prior_findings)
     explained = {entry.node for entry in prior_findings if decided and entry.result in {"blocker", "warn", "waived"}}
+    # a finding without a node is about the whole cluster, whose control plane then does not count as working
     working = None not in explained and any(node.serves for node in survey.control_planes)
     not_ready = survey.not_ready()
     findings = []
@@ -106,7 +117,10 @@ def of_workers(survey: Survey, prior_findings: Sequence[PreflightEntry]) -> list
 
 
 def _is_own_fault(survey: Survey, node: NodeState, cause: Cause, *, working: bool, decided: bool) -> bool:
-    """False for what may follow from a control plane that is not `working`, once the diagnosis has `decided` why."""
+    """Whether the cause is worth a finding, and is not merely a consequence of a broken control plane.
+
+    `working` says that the control plane serves. `decided` says that the diagnosis already has a repair or a blocker.
+    """
     if node.is_control_plane:
         return working or not decided
     if cause.link == "endpoint" or cause.state == "unreadable":

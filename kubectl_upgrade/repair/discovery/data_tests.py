@@ -42,6 +42,7 @@ class _DataTests:
         return {node.name: node.etcd for node in self.survey.control_planes if node.etcd}
 
     async def open_copy(self, name: str) -> None:
+        """Start etcd on a copy of a member's data, and record whether it is intact, damaged or could not be tested."""
         copy = await self._probe(name, "repair-data", parse_copy, f"opening a copy of etcd's data on {name}")
         if isinstance(copy, Unknown):
             self._record(name, unverified=copy.reason)
@@ -59,7 +60,10 @@ class _DataTests:
                 await self._compare_copy(name, copy.hash)
 
     async def compare_running_members(self) -> None:
-        """During the alarm CORRUPT, etcd applies no write and no compaction, so intact members are identical."""
+        """Record as damaged the members whose hash differs from the majority's.
+
+        During the alarm CORRUPT, etcd applies no write and no compaction, so intact members are identical.
+        """
         hashes = await self._hashes(0)
         expected, majority = self._majority(hashes)
         self.survey.hashes_agree = expected is not None
@@ -70,13 +74,20 @@ class _DataTests:
                 self._record(name, damage=_differs(expected, majority))
 
     async def _compare_copy(self, name: str, actual: KeyHash) -> None:
-        """kubeadm lets etcd make the same comparison when it starts, and exit if it fails."""
+        """Record the member as damaged if its copy's hash differs from the majority's at the same revision.
+
+        Hashes are comparable only after the same compaction. With kubeadm's settings, etcd makes this comparison when
+        it starts, and exits if it fails.
+        """
         expected, majority = self._majority(await self._hashes(actual.revision))
         if expected and expected.compacted == actual.compacted < actual.revision and expected.value != actual.value:
             self._record(name, damage=_differs(expected, majority))
 
     async def _hashes(self, revision: int) -> dict[str, Maybe[KeyHash]]:
-        """Of the members with quorum. Revision 0 is each member's current one."""
+        """Return the hash of each member with quorum at this revision, by node.
+
+        0 means each member's current revision.
+        """
 
         async def hash_of(name: str) -> Maybe[KeyHash]:
             key_hash = await self._probe(name, f"repair-hash {revision}", parse_hash, f"hashing etcd's data on {name}")
@@ -88,6 +99,7 @@ class _DataTests:
         return dict(zip(names, await asyncio.gather(*map(hash_of, names)), strict=True))
 
     def _majority(self, hashes: dict[str, Maybe[KeyHash]]) -> tuple[KeyHash | None, list[str]]:
+        """Return the hash that a majority of etcd's members has, and their nodes; `(None, [])` if there is none."""
         for candidate, count in Counter(
             key_hash for key_hash in hashes.values() if isinstance(key_hash, KeyHash)
         ).items():
@@ -104,6 +116,7 @@ class _DataTests:
         return read(outputs[fact.partition(" ")[0]], parse)
 
     def _record(self, name: str, **fields: Any) -> None:
+        """Replace these fields of the node's `Etcd` in the survey."""
         self.survey.nodes[name] = replace(self.survey.nodes[name], etcd=replace(self.members[name], **fields))
 
 

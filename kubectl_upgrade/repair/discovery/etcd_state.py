@@ -75,17 +75,19 @@ class Etcd:
     running: bool
     answers: bool
     empty: bool
+    """it has started without its data, and has formed an empty cluster"""
     quorum: bool
     leader: bool
     alarms: frozenset[str]
     tag: str
-    """of its image"""
+    """the tag of its image"""
     has_log: bool
+    """its write-ahead log exists"""
     initial_members: tuple[Member, ...]
     """from the manifest, so possibly outdated, and without IDs"""
     unsupported: tuple[str, ...]
     backup_revisions: Mapping[str, int]
-    """of the node's newest backups"""
+    """the etcd revision in each of the node's newest backups, by the backup's name"""
     damage: str = ""
     """the proof that its data is damaged, although its files exist"""
     unverified: str = ""
@@ -93,7 +95,7 @@ class Etcd:
 
     @property
     def can_start(self) -> bool:
-        """Without its database or its write-ahead log, a member that starts founds a new cluster."""
+        """Whether it is safe to start. Without its database or its write-ahead log, a member forms a new cluster."""
         return self.data is not None and self.has_log
 
     @property
@@ -108,6 +110,7 @@ class Etcd:
 
 
 def _id(value: int | str) -> str:
+    """Return a member or cluster ID, given as a number or in hexadecimal, as etcdctl prints it; "" for none."""
     return f"{int(value, 16) if isinstance(value, str) else value:x}" if value else ""
 
 
@@ -118,7 +121,10 @@ def _member(member_id: int | str, url: str, name: str, *, learner: bool = False)
 
 
 def _members(lines: Lines) -> tuple[Member, ...]:
-    """Only a running etcd knows its learners: a database that etcd 3.5 has written may lack their promotion."""
+    """Parse the member list, from the JSON in `peers` or from the lines `member ID IS_LEARNER PEER_URL NAME`.
+
+    Only a running etcd is believed about learners: a database that etcd 3.5 has written may lack their promotion.
+    """
     if peers := lines.first("peers"):
         members = [
             _member(peer["id"], peer["peerURLs"][0], str(peer.get("name", "-")), learner=bool(peer.get("isLearner")))
@@ -134,7 +140,7 @@ def _members(lines: Lines) -> tuple[Member, ...]:
 
 
 def parse_data(lines: Lines) -> Data | None:
-    """A database or a snapshot."""
+    """Parse the facts about a database or a snapshot. Returns None if it has no revision, or is an empty cluster's."""
     status = json.loads(lines.first("status") or '[{"Status": {"header": {}}}]')[0]["Status"]
     revision = int(status["header"].get("revision") or lines.first("revision") or 0)
     if not revision or lines.all("empty"):
@@ -184,6 +190,7 @@ def etcd(lines: Lines) -> Etcd | None:
         running=bool(lines.all("running")),
         answers=bool(lines.all("status") and lines.all("running")),
         empty=bool(lines.all("empty")),
+        # etcd lists its alarms, even none, only if it has quorum
         quorum=bool(lines.all("alarms")) and not lines.all("empty"),
         leader=status.get("leader", 0) == status["header"].get("member_id"),
         alarms=frozenset(_ALARMS[alarm["alarm"]] for alarm in alarms),

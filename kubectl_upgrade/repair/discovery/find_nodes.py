@@ -22,11 +22,11 @@ _API_SECONDS = 2
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Leads:
-    """What this machine knows about the cluster."""
+    """What is known about the cluster before any node is contacted. The search for nodes starts from this."""
 
     name: str
     ca_hashes: frozenset[str]
-    """of the CAs in the kubeconfig"""
+    """the hashes of the CAs in the kubeconfig"""
     server: str = ""
     """the host in the kubeconfig"""
     server_name: str = ""
@@ -34,14 +34,17 @@ class Leads:
     hosts: tuple[str, ...] = ()
     """from --host"""
     control_planes: tuple[Machine, ...] = ()
-    """that an earlier command has seen"""
+    """the control planes that an earlier command has seen"""
     workers: tuple[Machine, ...] = ()
     from_plan: bool = False
     """the control planes include those of the plan that is being applied"""
 
 
 async def discover(world: World, leads: Leads, snapshot: str = "", *, workers: bool = True) -> Survey:
-    """Inspect every node that can be found. Raises AccessError if none of them is a control plane of this cluster."""
+    """Inspect every node that can be found. Raises AccessError if none of them is a control plane of this cluster.
+
+    `snapshot` is the backup or file that --restore names, which is then inspected on each node too.
+    """
     search = _Search(world, leads, snapshot)
     survey = search.survey
     survey.from_api, _ = await asyncio.gather(_from_api(world), search.from_hosts(leads.hosts))
@@ -87,6 +90,7 @@ async def remember(world: World, survey: Survey, leads: Leads) -> None:
 
 
 async def _from_api(world: World) -> tuple[Machine, ...]:
+    """Return the control planes that the kubeconfig's API server lists, or none if it does not respond quickly."""
     with suppress(UpgradeError, TimeoutError):
         nodes = known_nodes(await asyncio.wait_for(read_nodes(world.cluster), _API_SECONDS))
         return tuple(machine for machine in nodes.control_planes if is_node_address(machine.address))
@@ -95,6 +99,8 @@ async def _from_api(world: World) -> tuple[Machine, ...]:
 
 @dataclass(slots=True)
 class _Search:
+    """One search for nodes. Its methods add what they find to `survey`."""
+
     world: World
     leads: Leads
     snapshot: str
@@ -102,21 +108,27 @@ class _Search:
     tried: set[Machine] = field(default_factory=set)
 
     async def from_hosts(self, hosts: Iterable[str]) -> None:
-        """A host may be a virtual IP, which can move to another node during the repair. Prefer a node's own address."""
+        """Inspect these hosts, and then the control planes that they know of.
+
+        A host may be a virtual IP, which can move to another node during the repair, so a node's own address is
+        preferred.
+        """
         nodes = [node for node in await asyncio.gather(*(self._observe(Machine(h, h)) for h in hosts)) if node]
         self._add(node for node in nodes if node.services.address in {"", node.machine.address})
         await self.follow(Machine(node.name, node.services.address) for node in nodes if node.is_control_plane)
+        # Where a node's own address has not worked, keep the given one. The kubeconfig's server may be a load balancer,
+        # so it is kept only if etcd has a single member.
         self._add(n for n in nodes if n.machine.address != self.leads.server or (n.data and len(n.data.members) == 1))
         await self.follow(())
 
     async def follow(self, machines: Iterable[Machine]) -> None:
-        """Inspect these machines, and then the control planes that they know of."""
+        """Inspect these machines, if any, and then every control plane that the nodes found so far know of."""
 
         async def visit(machine: Machine) -> None:
             self._add(filter(None, [await self._observe(machine)]))
 
         def untried() -> list[Machine]:
-            """One address of each machine at a time."""
+            """For each control plane that is still absent, the next of its addresses to try."""
             left = ([m for m in missing.machines if m not in self.tried] for missing in self.survey.absent())
             return [machines[0] for machines in left if machines]
 
@@ -125,7 +137,10 @@ class _Search:
             await run_limited(visit, new)
 
     async def probe_peers_from(self, node: NodeState) -> None:
-        """A node that ssh cannot reach may still run its etcd member, and a member without quorum may be cut off."""
+        """Test from this node whether the peer ports of other etcd members are reachable, and record the results.
+
+        A node that ssh cannot reach may still run its member, and a member without quorum may be cut off by a firewall.
+        """
         if node.etcd is None:
             return
         hosts = {host for missing in self.survey.absent() for host in missing.addresses}
@@ -138,7 +153,10 @@ class _Search:
                     self.survey.connections[node.name, host] = result
 
     async def worker(self, machine: Machine) -> None:
-        """A worker is not trusted to say which node it is: it could claim another's certificate, or the newest data."""
+        """Inspect a worker, and accept it only if it reports the expected name and is not a control plane.
+
+        Otherwise a compromised worker could claim another node's certificate, or the newest etcd data.
+        """
         node = None if machine.name in self.survey.nodes else await self._observe(machine)
         if node and (node.name != machine.name or node.is_control_plane):
             self.survey.failures[machine] = f"the machine at {machine.address} is not the worker {machine.name}"

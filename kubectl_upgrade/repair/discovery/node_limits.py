@@ -11,10 +11,10 @@ _DEFAULT_QUOTA = 2 << 30
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NodeLimits:
-    """The defaults restrict nothing."""
+    """What could keep a node from getting new etcd data. The defaults restrict nothing."""
 
     read_only: tuple[str, ...] = ()
-    """directories"""
+    """etcd's data directories that cannot be written"""
     quota: int | None = None
     """of etcd's database, in bytes"""
     free_mib: int | None = None
@@ -26,12 +26,13 @@ class NodeLimits:
 
 
 def node_limits(output: FactOutput) -> NodeLimits:
-    """A fact that fails blocks no repair, because the actions test the disk and the trial before anything stops."""
+    """Parse the fact. If it has failed, return no limits: the actions test the disk again before anything stops."""
     limits = read(output, _limits)
     return NodeLimits() if isinstance(limits, Unknown) else limits
 
 
 def _limits(lines: Lines) -> NodeLimits:
+    # as in etcd's --quota-backend-bytes, 0 means the default, and a negative value means no quota
     quota = next(map(int, lines.all("quota")), 0) or _DEFAULT_QUOTA
     return NodeLimits(
         read_only=lines.all("read-only"),

@@ -42,13 +42,14 @@ class Services:
     held: bool
     """an unfinished repair keeps the kubelet stopped"""
     manifests: str
-    """empty on a worker"""
+    """the hash of kubeadm's static pod manifests; empty on a worker"""
     service_account_key: str
     address: str
     version: Version | None
     free: Mapping[str, tuple[int, str]]
     """`work`, `kubelet`, `backups` or `data` → free bytes, and the directory"""
     missing: tuple[str, ...]
+    """the static pod manifests that are missing"""
     outdated: tuple[str, ...]
     """the components that were started before their kubeconfig last changed"""
     readyz: str
@@ -72,7 +73,7 @@ class NodeState:
     health: Maybe[Health]
     etcd: Etcd | None
     run: str
-    """the run that has fenced it"""
+    """the ID of the unfinished run that has claimed the node; empty if there is none, or it is unknown"""
     backups: tuple[Backup, ...] = ()
     snapshot: Maybe[Data | None] = None
 
@@ -90,11 +91,12 @@ class NodeState:
 
     @property
     def serves(self) -> bool:
+        """Whether its API server is ready, and is not backed by an etcd member that has started without its data."""
         return self.services.readyz == "ok" and not (self.etcd and self.etcd.empty)
 
     @property
     def cause(self) -> Cause | None:
-        """The first broken link on this node."""
+        """The first failed test in the chain from the container runtime to the pod network, if there is one."""
         return None if isinstance(self.health, Unknown) else first_cause(self.name, self.health)
 
     def expired(self) -> dict[str, int]:
@@ -129,6 +131,7 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
     after = int(world.clock.now().timestamp())
     who, pki = identity(outputs["identity"]), certificates(outputs["certificates"])
     services, member = read(outputs["repair-node"], _services), etcd(outputs["repair-etcd"])
+    # a machine that may have an etcd member is dangerous even if it cannot be inspected
     failure = Unknown if member is None else Damaged
     links = health(outputs["health"])
     if isinstance(links, Health) and any(
@@ -147,6 +150,7 @@ async def observe(world: World, machine: Machine, ca_hashes: frozenset[str], sna
     return NodeState(
         machine=Machine(name, machine.address),
         ca_hash=trusted[0],
+        # the node has read its clock between `before` and `after`, so only the distance from that interval counts
         clock_offset=pki.now - min(max(pki.now, before), after),
         limits=node_limits(outputs["repair-limits"]),
         certificates=pki,

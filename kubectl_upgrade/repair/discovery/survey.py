@@ -24,12 +24,12 @@ class _Source:
 
 @dataclass(slots=True)
 class Absent:
-    """A control plane that was not found."""
+    """A control plane that some source names, but that could not be inspected."""
 
     machines: list[Machine]
-    """as each source knows it; its Node and its etcd member can differ in name and address"""
+    """its name and address according to each source; those of its Node and its etcd member can differ"""
     source: str
-    """what says that it exists"""
+    """the source that names it, for messages, such as `the API` or `etcd`"""
     current: bool
     """False if only a source that may be outdated knows it"""
 
@@ -44,9 +44,10 @@ class Absent:
 
 @dataclass(slots=True)
 class Survey:
-    """The nodes that were found."""
+    """Everything that was observed on the cluster's nodes over ssh."""
 
     nodes: dict[str, NodeState] = field(default_factory=dict)
+    """the nodes that could be inspected, by name"""
     failures: dict[Machine, str] = field(default_factory=dict)
     """why each of the other machines could not be inspected"""
     from_api: tuple[Machine, ...] = ()
@@ -54,11 +55,11 @@ class Survey:
     remembered: tuple[Machine, ...] = ()
     """the control planes that an earlier command has seen"""
     damaged: set[Machine] = field(default_factory=set)
-    """the failures that did answer"""
+    """the machines in `failures` that responded and could start an etcd member"""
     connections: dict[tuple[str, str], str] = field(default_factory=dict)
     """a node and a peer's host → whether etcd's peer port there is `listening`, `refused` or `silent`"""
     hashes_agree: bool = False
-    """during the alarm CORRUPT: a majority of the members has the same data"""
+    """whether a majority of the members has the same data. It matters only during etcd's alarm CORRUPT"""
 
     @property
     def knows_peers(self) -> bool:
@@ -85,6 +86,7 @@ class Survey:
 
     @property
     def listening(self) -> set[str]:
+        """The hosts whose etcd peer port has accepted a connection from some control plane."""
         return {host for (_, host), result in self.connections.items() if result == "listening"}
 
     def not_ready(self) -> tuple[str, ...]:
@@ -98,7 +100,10 @@ class Survey:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """etcd's members according to a member with quorum, or else the best data. Empty if no data is readable."""
+        """etcd's member list, or an empty one if no data is readable.
+
+        It comes from the most credible member: one with quorum, then one without damage, then the newest revision.
+        """
         known = [
             ((node.etcd.quorum, not node.etcd.damage, node.data.revision), node.data.members)
             for node in self.control_planes
@@ -108,13 +113,17 @@ class Survey:
 
     @property
     def majority(self) -> int:
+        """How many voting members etcd needs for quorum."""
         return sum(not member.learner for member in self.members) // 2 + 1
 
     def member_of(self, node: NodeState) -> Member | None:
         return next((member for member in self.members if node.etcd and node.etcd.is_member(member)), None)
 
     def absent(self) -> list[Absent]:
-        """The control planes that any source knows, and that were not found."""
+        """Return the control planes that some source names, but that could not be inspected.
+
+        Entries of different sources that share a name or an address are merged into one.
+        """
         present = {word for node in self.control_planes for word in (node.name, node.machine.address)}
         absent: list[Absent] = []
         for machine, source in self._expected():
@@ -130,7 +139,10 @@ class Survey:
         return absent
 
     def _expected(self) -> Iterator[tuple[Machine, _Source]]:
-        """Nodes come before members, because the operator knows a machine by the name of its Node."""
+        """Yield each control plane that a source names, with that source.
+
+        Nodes come before etcd members, because the operator knows a machine by the name of its Node.
+        """
         for machine in (*self.listed("control-plane"), *self.from_api):
             yield machine, _Source("the API", current=True)
         for machine in self.remembered:

@@ -1,4 +1,8 @@
-"""Starts, resumes, takes over and aborts a repair."""
+"""Starts, resumes, takes over and aborts a repair.
+
+A repair cannot rely on the API, so its only lock is its *fence*, a file on each node. Its *journal* is on this machine.
+`leads` is what is known about the cluster before any node is contacted; a new diagnosis starts from it.
+"""
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -73,7 +77,7 @@ def stored_plan(text: str) -> RepairPlan:
 
 
 def run_suffix(plan: RepairPlan) -> str:
-    """The run's ID contains the plan's digest, so that a fence alone shows which plan is running."""
+    """Return the end of a repair's run ID. It has the plan's digest, so that a fence shows which plan is running."""
     return digest(plan)[-12:] + REPAIR_RUN_SUFFIX
 
 
@@ -95,6 +99,7 @@ async def _resume(world: World, plan: RepairPlan, options: ApplyOptions) -> Repa
 
 
 async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, wanted: str) -> RepairRun:
+    """Continue from this machine the repair whose ID begins with `wanted`, as the nodes' fences identify it."""
     records = (await available_run_records(world, [node.machine for node in plan.nodes.values()])).values()
     fences = [record for record in records if record.run.startswith(wanted) and record.run.endswith(REPAIR_RUN_SUFFIX)]
     if len({fence.run for fence in fences}) != 1:
@@ -115,6 +120,7 @@ async def _take_over(world: World, plan: RepairPlan, options: ApplyOptions, want
 
 
 async def _in_journal[T](run: RepairRun, work: Callable[[RepairRun], Awaitable[T]]) -> T:
+    """Do the `work`, record its start and any error in the run's journal, and close the journal."""
     history, cluster = run.history, run.plan.cluster
     try:
         await history.record(run.options.begin_event())
@@ -134,6 +140,7 @@ async def _in_journal[T](run: RepairRun, work: Callable[[RepairRun], Awaitable[T
 
 
 async def _continue(run: RepairRun, leads: Leads) -> dict[str, str]:
+    """Resume an unfinished repair. If it had already begun to end, finish ending it instead."""
     run.note(f"continuing the repair {run.fence.run[:8]}")
     if not (ending := run.history.ending):
         await run_limited(run.load_record, run.plan.control_planes)
@@ -149,6 +156,10 @@ async def _continue(run: RepairRun, leads: Leads) -> dict[str, str]:
 
 
 async def _execute(run: RepairRun, leads: Leads, *, diagnosed: bool) -> dict[str, str]:
+    """Fence the control planes, run the stages, and return the errors of the final test of writes, by node.
+
+    Unless the caller has just `diagnosed` the cluster, that is repeated first, as long as nothing has been changed.
+    """
     nodes = run.plan.control_planes
     try:
         await run_limited(run.install_scripts, nodes)
@@ -180,12 +191,14 @@ async def _run_stages(run: RepairRun, leads: Leads) -> None:
 
 
 async def _inspect_certificates(run: RepairRun) -> None:
+    """Record the state of the nodes that get new certificates. This is called before and after the stages."""
     stages = (stage for stage in run.plan.stages if RENEWING_STEPS.intersection(stage.steps))
     names = dict.fromkeys(name for stage in stages for name in targets_of(run.plan, stage, ""))
     await inspect(run.world.nodes, run.history, [run.plan.nodes[name].machine for name in names], is_repair=True)
 
 
 async def _test_writes(run: RepairRun) -> None:
+    """Test a write through each API server that should be running, and record the errors in the journal."""
     errors = {}
 
     async def test(node: RepairNode) -> None:
@@ -203,6 +216,6 @@ async def _test_writes(run: RepairRun) -> None:
 
 
 async def _recorded_write_errors(run: RepairRun) -> dict[str, str]:
-    """From the journal, because the client may have been killed after the test, while it released the nodes."""
+    """Read the result of `_test_writes` from the journal, because an earlier client may have run that test."""
     tested = last_event(await run.history.journal.entries(), journal_event.WritesTested)
     return dict(tested.errors) if tested else {}

@@ -21,7 +21,10 @@ from kubectl_upgrade.world import World
 
 
 def leads_of(plan: RepairPlan, leads: Leads) -> Leads:
-    """Search from the plan's nodes. Raises PlanError if the kubeconfig is for another cluster."""
+    """Return `leads`, the starting points of the search for nodes, with the plan's control planes first.
+
+    Raises PlanError if the kubeconfig is for another cluster.
+    """
     if plan.cluster.ca_hash not in leads.ca_hashes:
         raise PlanError(
             f"the plan is for {plan.cluster.name}, but the kubeconfig's cluster {leads.name} has another CA",
@@ -74,7 +77,10 @@ def _recovered() -> PlanError:
 
 
 def _pinned(plan: RepairPlan, survey: Survey) -> dict[str, Any]:
-    """What has to stay the same. The leader may change, and so may the files of a member that crash-loops."""
+    """Return the parts of a plan that a new diagnosis must reproduce, as nested dicts.
+
+    It omits what may change harmlessly: etcd's leader, and the modification times of a crash-looping member's files.
+    """
     pinned: dict[str, Any] = {node.name: encode(node) for node in plan.control_planes}
     pinned["renewal"] = encode(plan.renewal) or {}
     pinned["etcd"] = encode(replace(plan.etcd, healthy=tuple(sorted(plan.etcd.healthy)))) if plan.etcd else {}
@@ -90,6 +96,7 @@ def _pinned(plan: RepairPlan, survey: Survey) -> dict[str, Any]:
 
 
 def _changes(was: Any, now: Any, path: str) -> Iterator[str]:
+    """Yield a line for each value that differs, such as `etcd.defragment was unset, and is now True`."""
     if isinstance(was, dict) and isinstance(now, dict):
         for key in {**was, **now}:
             yield from _changes(was.get(key, "unset"), now.get(key, "unset"), f"{path}.{key}")

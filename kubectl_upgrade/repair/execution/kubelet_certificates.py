@@ -16,7 +16,10 @@ from kubectl_upgrade.steps.base import Action
 
 @dataclass(slots=True)
 class KubeletCertificates:
-    """A node runs one action at a time, so the workers that are waiting get their certificates from the same one."""
+    """Renews the workers' kubelet certificates during one apply.
+
+    The issuing control plane runs one action at a time, so each action serves all workers that are waiting by then.
+    """
 
     run: RepairRun
     _waiting: set[str] = field(default_factory=set)
@@ -47,6 +50,10 @@ class KubeletCertificates:
         return min(plan.control_planes, key=lambda node: bool(plan.renewal and node.name in plan.renewal.keep_stopped))
 
     async def _certificate(self, step_id: StepId) -> bytes:
+        """Return this worker's new certificate, and have it issued first unless another worker's request included it.
+
+        The request has a line `NAME ADDRESS` for each worker, and the reply has a line `NAME CERTIFICATE`.
+        """
         name, issuer = step_id.target, self._issuer()
         self._waiting.add(name)
         async with self._turn:

@@ -41,7 +41,10 @@ def require_success(failures: Sequence[str]) -> None:
 
 
 async def await_outcome(world: World, plan: RepairPlan, leads: Leads, failed_writes: Mapping[str, str]) -> Outcome:
-    """Diagnose the cluster until it is healthy, needs another plan, or has had time to settle."""
+    """Diagnose the cluster until it is healthy, needs another plan, or has had time to settle.
+
+    `failed_writes` has the error of each API server that has rejected the repair's test write, by node.
+    """
     gone = {*plan.gone, *(machine.address for machine in plan.gone_machines)}
     remaining = tuple(machine for machine in leads.control_planes if gone.isdisjoint((machine.name, machine.address)))
     leads = replace(leads, control_planes=remaining)
@@ -81,6 +84,7 @@ async def has_uncovered_etcd_fault(world: World, plan: RepairPlan, leads: Leads)
 
 
 def _second_cluster(plan: RepairPlan, survey: Survey) -> Iterator[str]:
+    """Yield a failure if the repair has left more than one etcd cluster running."""
     clusters: dict[str, list[str]] = {}
     for node in survey.control_planes:
         if node.etcd and node.etcd.answers:
@@ -95,6 +99,7 @@ def _second_cluster(plan: RepairPlan, survey: Survey) -> Iterator[str]:
 
 
 def _own_faults(plan: RepairPlan, survey: Survey) -> Iterator[str]:
+    """Yield the faults that the plan should have repaired, and that remain."""
     for name in plan.nodes:
         node = survey.nodes.get(name)
         if node and node.expired():

@@ -17,7 +17,11 @@ from kubectl_upgrade.text.formatting import visible
 
 @dataclass(slots=True)
 class PortTest:
-    """A firewall that rejects connections looks like a member that is down, so the node listens in etcd's place."""
+    """Tests etcd's ports between the control planes.
+
+    A firewall that rejects connections looks like a member that is down. So if a connection to a member that will be
+    replaced fails, its node listens on the ports in etcd's place, and the test is repeated.
+    """
 
     run: RepairRun
     etcd: EtcdRepair
@@ -71,6 +75,7 @@ class PortTest:
         return needed | dict.fromkeys(self.etcd.healthy if target in self._replaced else (), peer)
 
     async def _ports(self, node: str, *addresses: str) -> Lines:
+        """Read the fact repair-ports on a node: its etcd's URLs, and which of these addresses are `closed` to it."""
         fact = " ".join(("repair-ports", *addresses))
         world, machine = self.run.world, self.run.plan.nodes[node].machine
         outputs = await retry_ssh(world.clock, partial(world.nodes.probe, machine, [fact]))

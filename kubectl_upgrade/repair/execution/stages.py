@@ -31,13 +31,15 @@ class Stages:
 
     run: RepairRun
     source: str = ""
+    """the node whose copy of etcd's data is restored; empty until the stage `copy` has ended"""
     revisions: dict[StepId, int] = field(default_factory=dict)
-    """of each copy, and of each stopped member's database"""
+    """the etcd revision that a step has reported: that of a copy, or of a stopped member's database"""
     highest_revision: int = 0
     damaged: set[str] = field(default_factory=set)
     """the nodes on which etcd could not open the copy, so that it consists of the database alone"""
 
     async def run_all(self) -> None:
+        """Run the stages in order, with the safety checks that belong before or after particular ones."""
         run, restore = self.run, self.run.plan.restore
         for index, stage in enumerate(run.plan.stages):
             begun = run.changed_earlier(index)
@@ -64,6 +66,10 @@ class Stages:
                 raise pause
 
     async def _choose_source(self) -> None:
+        """Set `source` to the node with the newest copy, preferably an undamaged one.
+
+        Raises StepError if none has one.
+        """
         copies = {step.target: revision for step, revision in self.revisions.items() if step.stage == "copy"}
         if not copies:
             raise StepError(
@@ -78,7 +84,10 @@ class Stages:
         await self.run.history.record(journal_event.RestoreSource(self.source))
 
     def _require_no_later_writes(self, restore: Restore) -> None:
-        """If stopping the members was interrupted, the remaining ones may have had quorum for a while."""
+        """Raise PlanError if a stopped member has newer data than the copies.
+
+        If stopping the members was interrupted, the remaining ones may have had quorum for a while.
+        """
         copied = max(revision for step, revision in self.revisions.items() if step.stage == "copy")
         known = max(copied, *(copy.revision for copy in restore.copies))
         for step, revision in self.revisions.items():
@@ -89,7 +98,10 @@ class Stages:
                 )
 
     async def _target(self, stage: RepairStage, act: Act, name: str, *, begun: bool) -> None:
-        """`begun`: an earlier apply has reached this stage or a later one, and has changed something there."""
+        """Run the stage's steps on one node.
+
+        `begun` says that an earlier apply has changed something in this stage or a later one.
+        """
         run, subject = self.run, str(TargetId(HOP, stage.stage, name))
         is_new = subject not in run.history.targets_done
         run.options.watch(TargetBegins(HOP, stage.stage, name))
@@ -109,6 +121,7 @@ class Stages:
         run.options.watch(TargetEnds(HOP, stage.stage, name, "done"))
 
     async def _step(self, step_id: StepId, work: Callable[[], Awaitable[StepResult]]) -> None:
+        """Do the `work` of one step, and record it in the journal. Raises StoppedError after a stop request."""
         run = self.run
         if run.options.stop.reason:
             raise StoppedError(f"{step_id}: {run.options.stop.reason}", fix="run apply again to continue")
@@ -126,7 +139,9 @@ class Stages:
             raise
 
     async def _work(self, step_id: StepId, act: Act, earlier: str | None) -> StepResult:
-        """`earlier`: the step's output, if the node has completed it but the journal does not say so."""
+        """Run the step's action, unless its output is given as `earlier`: the node has done it, but the journal lacks
+        it.
+        """
         run, output = self.run, earlier
         if output is None:
             run.changed_now |= STEPS[step_id.step].changes
@@ -139,6 +154,7 @@ class Stages:
         return StepResult(lines, already=earlier is not None)
 
     def _read_output(self, step_id: StepId, output: str) -> None:
+        """Update `revisions`, `highest_revision` and `damaged` from a step's output."""
         if step_id.stage == "copy" and Tag.WARNING.texts(output.splitlines()):
             self.damaged.add(step_id.target)
         for text in filter(str.isdecimal, Tag.REVISION.texts(output.splitlines())):

@@ -35,6 +35,7 @@ def _in_turn(name: str, targets: tuple[str, ...] | Literal["source", "others"], 
 
 
 def _renewal(renewal: Renewal, *, wait: bool) -> Iterator[RepairStage]:
+    """Yield the stages that renew certificates. `wait` is False if no API server can start until etcd is restored."""
     yield _together("keep-stopped", renewal.keep_stopped, "stop-control-plane")
     # no etcd member has quorum until its peers have valid certificates too
     yield _together("certificates", renewal.together, "renew-expired-certificates")
@@ -44,6 +45,7 @@ def _renewal(renewal: Renewal, *, wait: bool) -> Iterator[RepairStage]:
 
 
 def _with_quorum(etcd: EtcdRepair) -> Iterator[RepairStage]:
+    """Yield the stages that repair an etcd that has quorum. A stage without targets is dropped later."""
     first = etcd.healthy[:1]
     yield _together("prepare", etcd.rejoin, "prepare-etcd-repair")
     yield _in_turn("backup", first, "backup-etcd")

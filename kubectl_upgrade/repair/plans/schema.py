@@ -12,7 +12,7 @@ from kubectl_upgrade.repair.plans.plan_file import is_repair, repair_plan
 
 
 def schema() -> Schema:
-    """It cannot express the order of the stages, which `validate` checks."""
+    """Return the JSON Schema of a repair plan. It cannot express the order of the stages, which `validate` checks."""
     return upgrade_schema.document_schema(Definitions(), RepairPlan, "Repair plan of kubectl upgrade-cp")
 
 

@@ -1,4 +1,7 @@
-"""The steps of a repair. Each runs the action of the same name, with arguments that follow from the plan."""
+"""The steps of a repair. Each runs the *action* (a script on a node) of the same name, with arguments from the plan.
+
+Words in capitals, such as `REVISION`, stand in for values that are only known once the repair runs.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -32,6 +35,7 @@ class Call:
 
     @property
     def age(self) -> str:
+        """The argument that says whether the restored data is `older`, from a snapshot, or `current`, from a member."""
         return "older" if self.plan.restore and self.plan.restore.source != MEMBERS else "current"
 
 
@@ -48,7 +52,7 @@ class RepairStep:
 
 
 def source_argument(source: str) -> str:
-    """The source of a restore, as actions and facts take it."""
+    """Return the source of a restore as scripts take it: `member`, `file=/PATH` or `backup=NAME`."""
     return "member" if source == MEMBERS else f"{'file' if source.startswith('/') else 'backup'}={source}"
 
 
@@ -57,7 +61,10 @@ def _renewal(call: Call) -> tuple[str, ...]:
 
 
 def _copy(call: Call) -> tuple[str, ...]:
-    """Empty if the node has no copy."""
+    """Return the arguments of copy-etcd-data: the source and any fingerprint.
+
+    They are empty if the node has no copy.
+    """
     restore = call.plan.restore
     if restore is None:
         return ()
@@ -68,6 +75,7 @@ def _copy(call: Call) -> tuple[str, ...]:
 
 
 def _cluster_to_join(call: Call) -> tuple[str, ...]:
+    """Return the arguments of join-etcd: the host and the client port of a member that is running."""
     name = call.source or next(iter(call.etcd.healthy), "")
     endpoint = next((node.etcd for node in call.plan.control_planes if node.name == name), None)
     return tuple((endpoint or "SOURCE:PORT").rsplit(":", 1))
