@@ -13,6 +13,7 @@ _LOADS = re.compile(r"\binclude((?: [a-z0-9-]+)+)|\blib/([a-z0-9-]+)\.sh\b")
 # Actions and helper.sh run further actions by their path. `$family` stands for the node's package family.
 _RUNS = re.compile(r'"(?:\$\{0%/\*\}|\$bundle/actions)/(\$family-)?([a-z0-9-]+)\.sh"')
 _COMMENT = re.compile(r"^\s*#.*", re.MULTILINE)
+_COMMENT_LINE = re.compile(r"^ *#( .*)?\n", re.MULTILINE)
 _TIME_LIMIT = re.compile(r"^# Time limit: (\d+) s\.$", re.MULTILINE)
 
 
@@ -48,14 +49,17 @@ def fact_seconds(name: str) -> int:
 
 
 def inline_libraries(script: str) -> str:
-    """A script with the text of each library in place of its first `include`."""
+    """A script with the code of each library in place of its first `include`.
+
+    The libraries' comments are left out, because a fact is one argument of `sh -c`, which Linux limits to 128 KiB.
+    """
     included: set[str] = set()
 
     def library(name: str) -> str:
         if name in included:
             return ""
         included.add(name)
-        return resolve(_libraries()[f"{name}.sh"].read_text())
+        return resolve(_COMMENT_LINE.sub("", _libraries()[f"{name}.sh"].read_text()))
 
     def resolve(text: str) -> str:
         return _INCLUDE.sub(lambda line: "".join(map(library, line[1].split())), text)

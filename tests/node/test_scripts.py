@@ -31,9 +31,10 @@ def test_every_fact_has_a_script_and_a_parser() -> None:
     assert {script.stem for script in SCRIPTS if script.parent.name == "facts"} == {*FACTS, *parsed_by_repair}
 
 
-@pytest.mark.parametrize("name", FACTS)
-def test_a_fact_with_its_libraries_is_valid_shell(name: str) -> None:
-    subprocess.run(["dash", "-n"], check=True, input=node.fact(name), text=True, timeout=10)
+@pytest.mark.parametrize("name", node.fact_names())
+def test_a_fact_with_its_libraries_is_valid_shell_and_fits_into_one_argument(name: str) -> None:
+    """That is how probe.sh passes it. The padding stands for what the client inserts, such as a mirror's URL."""
+    subprocess.run(["dash", "-n", "-c", node.fact(name) + "#" * 8192], check=True, timeout=10)
 
 
 def test_the_bundle_contains_all_included_files() -> None:
