@@ -1,6 +1,7 @@
-"""Finds the root cause on a node: the first failure in the chain of parts that depend on each other.
+"""Finds the root cause on a node: the first failure in the chain of components that depend on each other.
 
-Failures further down that chain may only be consequences.
+Each component, such as the container runtime, the kubelet or etcd, is a *link* of that chain. Failures further down the
+chain may only be consequences.
 """
 
 from dataclasses import dataclass, replace
@@ -46,7 +47,7 @@ class Cause:
 
 
 def first_cause(node: str, health: Health) -> Cause | None:
-    """None if everything works. `node` is the name of the Node."""
+    """Describe the node's first failure, with its last error and a fix. None if everything works."""
     if not health.failures:
         return None
     failure = health.failures[0]
@@ -80,7 +81,11 @@ def rejected_request(node: str, health: Health) -> str:
 
 
 def _error(failure: Failure) -> LogLine | None:
-    """If the kubelet cannot start a container, only the kubelet knows why, and the log is an earlier container's."""
+    """The log line that best explains the failure, from the component's own log or the kubelet's; None without one.
+
+    If the kubelet cannot start a container, only the kubelet knows why, and the component's log is an earlier
+    container's.
+    """
     own = None if failure.state in {"unparsable", "out-of-memory"} else last_error(failure.log)
     if failure.link in STATIC_PODS and failure.state == "unhealthy":
         return own

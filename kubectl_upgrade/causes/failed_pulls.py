@@ -20,7 +20,11 @@ class FailedPull(NamedTuple):
     always_pulled: bool
 
     def note(self, holders: Collection[str], drained: Sequence[str]) -> str:
-        """`holders`: the nodes that are known to have the image. `drained`: by the run, the latest first."""
+        """Say where the image can be found, and how to get it onto the node.
+
+        `holders` are the nodes that are known to have it. `drained` are those that the run has drained, the latest
+        first.
+        """
         others = sorted(set(holders) - {self.node}, key=natural_sort_key)
         fix = "make its registry available"
         if self.node in holders:

@@ -1,7 +1,8 @@
 """Common causes and their fixes. To add one, write a function and list it in `_KNOWN`.
 
-A function only explains a link that is broken: swap, for example, is no fault on a node whose kubelet runs. Operators
-paste the commands in a fix, so a value from a node must be validated before it becomes part of one.
+A function returns None unless its cause fits the evidence. It only explains a *link* (a component of the node, see
+chain.py) that is broken: swap, for example, is no fault on a node whose kubelet runs. Operators paste the commands in a
+fix, so a value from a node must be validated before it becomes part of one.
 """
 
 import re
@@ -18,6 +19,7 @@ from kubectl_upgrade.text.formatting import some_of
 KILL_API_SERVER = "`pkill -KILL -x kube-apiserver`"
 _RESTART_KUBELET = "run `systemctl restart kubelet`"
 _CONTAINERD_CONFIG = "/etc/containerd/config.toml"
+# Both capture the flag's name, as in `unknown flag: --foo` and `invalid argument "x" for "-v, --v" flag`.
 _UNKNOWN_FLAG = re.compile(r"(?:unknown flag|flag provided but not defined): --?([\w-]+)")
 _INVALID_FLAG = re.compile(r'invalid (?:argument|(?:boolean )?value) ".*" for (?:flag -|-|"(?:-\w, )?--)([\w-]+)')
 # the kubelet's default threshold for evictions
@@ -132,6 +134,7 @@ def _rejected_flag(evidence: Evidence) -> Explanation | None:
 
 
 def _addresses(texts: Iterable[str]) -> Iterator[IPv4Address | IPv6Address]:
+    """Parse the IP addresses that other machines could reach, and skip everything else."""
     for text in texts:
         with suppress(ValueError):
             address = ip_address(text.partition("%")[0])
@@ -143,8 +146,10 @@ def _changed_address(evidence: Evidence) -> Explanation | None:
     failure, present = evidence.failure, [*_addresses(evidence.health.addresses)]
     lost = next((address for address in _addresses(failure.needs_addresses) if address not in present), None)
     # an API server does not bind to the address that it advertises, which may be translated by NAT
+    # curl exits with 7 if it cannot connect, and with 28 after a timeout
     if not lost or not present or (failure.link != "etcd" and not re.match(r"curl: \((7|28)\)", failure.detail)):
         return None
+    # the address with the longest common prefix comes first, because its interface probably had the lost one
     present.sort(key=lambda address: int(address) ^ int(lost))
     device = evidence.health.addresses.get(str(present[0]), "")
     device = device if re.fullmatch(r"\w[\w.-]*", device) else "INTERFACE"

@@ -1,4 +1,11 @@
-"""Finds the line of a log that explains a failure, and makes it readable."""
+"""Finds the line of a log that explains a failure, and makes it readable.
+
+It understands the formats of klog (Kubernetes), zap (etcd) and logrus (container runtimes), which look like this:
+
+    E0108 12:00:00.000000    1234 run.go:72] "command failed" err="..."
+    {"level":"warn","msg":"...","error":"..."}
+    time="2026-01-08T12:00:00Z" level=error msg="..." error="..."
+"""
 
 import re
 from collections.abc import Sequence
@@ -13,11 +20,15 @@ _FATAL = re.compile(
 # a warning that etcd or a peer cannot be reached says more than the errors that follow from it
 _UNREACHABLE = re.compile(r'"remote-peer-id".*"error"|createTransport failed(?!.*canceled)')
 _ERROR = re.compile(r'^E\d{4} |"level":"error"|level=error|\[ERROR\]')
+# a warning that mentions neither an error nor a failure
 _MERE_WARNING = re.compile(r'(W\d{4} |{"level":"warn"|time="[^"]*" level=warn)(?!.*(?i:err|fail))')
 _HEADER = re.compile(r'^[EFIW]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ ')
+# captures the text after an opening quote, up to the closing one or the end of a truncated line
 _QUOTED = r'"((?:[^"\\]|\\.)*)'
 _JSON_FIELD = re.compile(rf'"(?:msg|error|reason)":{_QUOTED}')
+# captures the message and the error of a klog or logrus line whose header has been removed
 _STRUCTURED = re.compile(rf'^(?:msg=)?{_QUOTED}".*? err(?:or)?={_QUOTED}')
+# prefixes and IDs that tell the reader nothing
 _FILLER = re.compile(
     r"^(command failed|Error syncing pod, skipping|Unhandled Error|Error): |rpc error: code = \w+ desc = "
     r'| "[0-9a-f]{64}"|failed to "\w+" for "[^"]*" with '

@@ -33,6 +33,7 @@ def _text(event: Json) -> str:
 
 
 def _time(event: Json) -> str:
+    """When the Event last occurred, as a timestamp that sorts as text; empty if it has none."""
     repeated = (event.get("series") or {}).get("lastObservedTime")
     return repeated or event.get("lastTimestamp") or event.get("eventTime") or ""
 

@@ -43,13 +43,13 @@ def shrinking_in_reconfiguration(facts: Facts) -> dict[str, Maybe[tuple[str, ...
 
 
 def _not_probed(facts: Facts) -> dict[str, Unknown]:
-    """Workers of Machines are in no plan."""
+    """The workers whose kubelet settings were not read. Those of Cluster API Machines are omitted: no plan has them."""
     in_place = (node for node in facts.workers if node.name not in facts.machines.owners)
     return {node.name: _NOT_PROBED for node in in_place if facts.host_of(node.name).kubelet_settings == NOT_ASKED}
 
 
 def _known(facts: Facts) -> dict[str, tuple[str, ...]]:
-    """Settings that a plan keeps as they are on the node do not count."""
+    """Node → the settings that are known to change and to reduce its capacity, without those that a plan keeps."""
     shrinking = {}
     for name, changes in new_settings(facts):
         settings = facts.host_of(name).kubelet_settings
@@ -60,5 +60,6 @@ def _known(facts: Facts) -> dict[str, tuple[str, ...]]:
 
 
 def _why_unknown(settings: Maybe[KubeletSettings]) -> Unknown | None:
+    """Why the node's settings could not be read or compared; None if they could."""
     differences = settings if isinstance(settings, Unknown) else settings.differences
     return differences if isinstance(differences, Unknown) else None

@@ -17,6 +17,7 @@ class ClockOffset(NamedTuple):
 
 def agreed_offset(clocks: Sequence[ClockOffset]) -> ClockOffset:
     """The range on which most clocks agree (Marzullo's algorithm, which NTP uses to find wrong clocks)."""
+    # Sweep over the ends of all ranges (0 opens a range, 1 closes it), and count how many ranges are open.
     edges = sorted([(clock.least, 0) for clock in clocks] + [(clock.most, 1) for clock in clocks])
     best = count = 0
     agreed = clocks[0]

@@ -1,4 +1,9 @@
-"""Settings that a kubeadm upgrade would overwrite, and which of them a plan keeps."""
+"""Settings that a kubeadm upgrade would overwrite, and which of them a plan keeps.
+
+A setting is named after its file or object and its field, such as `kubelet/maxPods` or `kube-apiserver/--v`. In a
+`Difference`, `now` is the present value and `later` is the one that kubeadm would write; None means that the field is
+not set.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -33,7 +38,7 @@ _ABSENT_WORKLOADS = {"dns": f"deployments/coredns{ABSENT}", "proxy": f"daemonset
 
 
 class Names(NamedTuple):
-    """Names of settings on a node."""
+    """The names of one node's settings, grouped by what an upgrade does with them."""
 
     kept: tuple[str, ...]
     lost: tuple[str, ...] = ()
@@ -70,7 +75,10 @@ def changed_objects(facts: Facts) -> Maybe[tuple[Difference, ...]]:
 
 
 def _may_come_from_patch(facts: Facts, difference: Difference) -> bool:
-    """A field that kubeadm would add may come from a new patch. But kubespray's own CoreDNS simply lacks it."""
+    """Whether kubeadm would add this field, which may come from a new patch.
+
+    That does not apply to kubespray's own CoreDNS, which simply lacks such fields.
+    """
     if facts.from_kubespray and _add_on_of(difference) == "dns":
         return False
     return difference.now is None and not is_absent(difference)
@@ -132,11 +140,18 @@ def _kubelet_settings(facts: Facts, nodes: Iterable[NodeObject]) -> Iterator[tup
 
 
 def _missed_upload(facts: Facts, node: NodeObject, settings: KubeletSettings) -> bool:
+    """Whether the node's kubelet is behind, and its config.yaml is older than kubeadm's last upload of kubelet-config,
+    but not older than the last other change to that ConfigMap.
+    """
     is_behind = node.kubelet < facts.kubeadm_config.kubernetes_version
     return is_behind and facts.kubelet_config_changed <= settings.changed < facts.kubelet_config_uploaded
 
 
 def _is_manual_edit(facts: Facts, node: NodeObject, settings: KubeletSettings, difference: Difference) -> bool:
+    """Whether somebody edited this field on the node, as opposed to a change to kubelet-config that it lacks.
+
+    This is inferred from when config.yaml and the ConfigMap were last written, and from the control planes' files.
+    """
     if difference.what in settings.patched:
         return False
     written = max(facts.kubelet_config_changed, facts.kubelet_config_uploaded)

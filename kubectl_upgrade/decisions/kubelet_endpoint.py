@@ -104,7 +104,7 @@ def endpoint_helps(facts: Facts) -> bool:
 
 
 def endpoint_obstacle(facts: Facts) -> Obstacle | None:
-    """None if every control plane can use the endpoint."""
+    """The first reason why a control plane cannot use the endpoint; None if all of them can."""
     endpoint = facts.kubeadm_config.control_plane_endpoint
     parts = host_and_port(endpoint)
     if parts is None:

@@ -33,6 +33,7 @@ class Destinations:
         return self._allowed_nodes(pod.placement, pod.claims, None)
 
     def _allowed_nodes(self, placement: Placement, claims: Sequence[str], limit: int | None) -> frozenset[str]:
+        """Up to `limit` nodes that satisfy both the placement and the volumes of the claims. The result is cached."""
         volumes = (self._volumes[claim] for claim in claims if claim in self._volumes)
         of_volumes = (selector for volume in volumes for selector in (volume.affinity, *volume.zones) if selector)
         placement = placement._replace(selectors=(*placement.selectors, *of_volumes))
@@ -47,7 +48,7 @@ class Destinations:
         return self._allowed[placement, limit]
 
     def _domains_of(self, term: PodAffinityTerm) -> set[str | None]:
-        """The values of the topology key on the nodes where the partners are, or to which they can move."""
+        """The values of the topology key on the nodes where the pods that the term selects are, or can move to."""
         if term not in self._domains:
             names = {partner.node for partner in term.partners}
             for placement, claims in {(partner.placement, partner.claims) for partner in term.partners}:
@@ -69,6 +70,7 @@ class Destinations:
         return min(map(self._may_meet, required), key=len, default=self._nodes)
 
     def _may_meet(self, requirement: Requirement) -> Sequence[NodeObject]:
+        """The nodes that have the label, if the requirement is `In` with a single value. Otherwise all nodes."""
         if requirement.operator != "In" or len(requirement.values) != 1:
             return self._nodes
         if requirement.key not in self._by_label:
@@ -79,7 +81,7 @@ class Destinations:
 
 
 def _takes_pods(node: NodeObject) -> bool:
-    """A cordon by this tool is temporary."""
+    """Whether new pods can be scheduled on the node. A cordon by this tool is temporary, so it does not count."""
     return node.ready and not node.windows and (not node.cordoned or CORDON_ANNOTATION in node.annotations)
 
 

@@ -35,6 +35,7 @@ def etcd_problem(hosts: Mapping[str, Maybe[HostFacts]], members: int, stopped: i
 
 
 def _member_problem(etcd: Etcd, members: int) -> str | None:
+    """The first problem in one member's status, or None. `members` is the expected size of the cluster."""
     absent = [m for m in etcd.members if not m.started or m.learner]
     problems = {
         f"etcd reports {'; '.join(etcd.errors)}": bool(etcd.errors),
@@ -48,6 +49,7 @@ def _member_problem(etcd: Etcd, members: int) -> str | None:
 
 
 def _disagreement(asked: Mapping[str, Etcd], members: int) -> str | None:
+    """Why the members that were asked do not form one up-to-date cluster of `members`; None if they do."""
     answered = len({etcd.member for etcd in asked.values()})
     if answered != members:
         return f"{answered} members answered, not {members}"

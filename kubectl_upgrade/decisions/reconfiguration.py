@@ -11,7 +11,7 @@ from kubectl_upgrade.model.unknown import Maybe, Unknown
 
 
 def new_manifests(facts: Facts) -> Iterator[tuple[str, str, tuple[Difference, ...]]]:
-    """Control plane, component, and how its manifest changes."""
+    """Yield the node, the component and the differences of each static pod manifest that changes."""
     for node, rendered in rendered_control_planes(facts):
         for component, differences in rendered.differences.items():
             if differences:

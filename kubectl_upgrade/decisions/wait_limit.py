@@ -55,5 +55,8 @@ class WaitLimit:
         return self.waited - (self._progress_at if self.cap_from_last_progress else 0) >= self.cap_seconds
 
     async def has_expired(self, declared: Callable[[], Awaitable[int]]) -> bool:
-        """`declared` may send requests, so it is only called when its result decides."""
+        """Whether the wait has reached its cap, or has made no progress for as long as the awaited objects may take.
+
+        `declared` returns that time in seconds. It may send requests, so it is only called when its result decides.
+        """
         return self.is_at_cap or (self.idle >= self.seconds and self.idle >= await declared())

@@ -31,7 +31,10 @@ _PROXY_KEY, _DNS_KEY = "config.conf", "Corefile"
 
 
 async def read_add_ons(cluster: Cluster) -> AddOns:
-    """Raises ApiError when the API does not answer; objects that may not be read are Unknown."""
+    """Read the configuration of kube-proxy and CoreDNS.
+
+    Raises ApiError when the API does not answer; objects that may not be read are Unknown.
+    """
     proxy, dns, deployments = await asyncio.gather(
         if_there(cluster.get(f"{CONFIG_MAPS}/kube-proxy"), "get the ConfigMap kube-proxy"),
         if_there(cluster.get(f"{CONFIG_MAPS}/coredns"), "get the ConfigMap coredns"),
@@ -49,6 +52,7 @@ async def read_add_ons(cluster: Cluster) -> AddOns:
 
 
 def _value(config_map: Maybe[Json | None], key: str) -> Maybe[str | Broken | None]:
+    """The text under a key: None without the ConfigMap, Unknown if that cannot be read, and Broken without the key."""
     if config_map is None or isinstance(config_map, Unknown):
         return config_map
     value = (config_map.get("data") or {}).get(key)
@@ -56,10 +60,12 @@ def _value(config_map: Maybe[Json | None], key: str) -> Maybe[str | Broken | Non
 
 
 def _mode(configuration: Maybe[str | Broken | None]) -> str | None:
+    """kube-proxy's `mode`: empty if none is set, and None if there is no readable configuration."""
     return str(_proxy_configuration(configuration).get("mode") or "") if isinstance(configuration, str) else None
 
 
 def _server(kubeconfig: Maybe[str | Broken | None]) -> str:
+    """The `host:port` of the only cluster in a kubeconfig; empty if that cannot be read."""
     if not isinstance(kubeconfig, str):
         return ""
     try:
@@ -136,6 +142,7 @@ def proxy_gates(text: str) -> ComponentFlags | Unknown:
 
 # https://github.com/coredns/corefile-migration, migration/corefile: a word that begins with # ends the line
 _WORD = re.compile(r'"(?:\\.|[^"\\])*"|\S+')
+# how many blocks surround each: in `.:53 { cache { prefetch 10 } }`, cache is a plugin and prefetch is its option
 _PLUGIN, _OPTION = 1, 2
 
 
@@ -201,9 +208,10 @@ _CLOUD = re.compile(r"cloud-controller-manager|cloud-provider-|openstack-ccm")
 
 
 async def read_unmanaged_add_ons(cluster: Cluster, new_containerd: str = "") -> journal_event.Neighbours:
-    """The runtimes exclude `new_containerd`, the version that the run has installed.
+    """Find the container runtimes, and the network, storage and cloud add-ons, which kubeadm does not upgrade.
 
-    Raises ApiError when the API does not answer, or refuses to list DaemonSets or kube-system's Deployments.
+    The runtimes exclude `new_containerd`, the version that the run has installed. Raises ApiError when the API does not
+    answer, or refuses to list DaemonSets or kube-system's Deployments.
     """
     workloads = [
         *await cluster.list_mapped(DAEMON_SETS, lambda obj: _Workload.of("DaemonSet", obj)),
@@ -246,7 +254,10 @@ def is_network_plugin(daemon_set: Json) -> bool:
 
 
 def _names_of(image: str, workload: _Workload) -> tuple[str, str]:
-    """A mirror with one namespace drops the project from `calico/node`, but the workload's name begins with it."""
+    """The image's own name, and the name that it may have had before it was mirrored.
+
+    A mirror with one namespace drops the project from `calico/node`, but the workload's name begins with it.
+    """
     project = workload.name.partition("/")[2].partition("-")[0]
     return image, f"{project}/{image.rpartition('/')[2]}"
 

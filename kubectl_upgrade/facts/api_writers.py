@@ -42,6 +42,11 @@ async def _listable(cluster: Cluster, group_version: str) -> list[str]:
 async def _writers(
     cluster: Cluster, wanted: str, resource: str, versions: Sequence[str]
 ) -> Maybe[tuple[ApiWriter, ...]]:
+    """The field managers that wrote objects of `resource` through the API version `wanted`.
+
+    The objects are listed through the first of `versions` that serves the resource.
+    """
+
     def keep(obj: Json) -> list[ApiWriter] | None:
         metadata = obj["metadata"]
         name = "/".join(filter(None, (metadata.get("namespace"), metadata["name"])))

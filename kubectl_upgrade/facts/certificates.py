@@ -52,7 +52,10 @@ async def read_unsigned_kubelets(cluster: Cluster) -> Maybe[tuple[str, ...]]:
 
 
 def _unsigned(requests: Sequence[_Request]) -> tuple[str, ...]:
-    """A kubelet repeats its request after a while, and old ones stay until garbage collection. Use the newest."""
+    """The nodes whose newest request has no answer.
+
+    A kubelet repeats its request after a while, and old ones stay until garbage collection.
+    """
     newest = {request.node: request for request in sorted(requests, key=lambda request: request.made)}
     return tuple(sorted(node for node, request in newest.items() if not request.answered))
 

@@ -185,6 +185,7 @@ async def ask_others_for_objects(world: World, facts: Facts) -> Facts:
 def _together(
     before: Maybe[Mapping[str, ImageSeen]], more: Maybe[Mapping[str, ImageSeen]]
 ) -> Maybe[Mapping[str, ImageSeen]]:
+    """Merge two answers about images. If one of them is Unknown, return the other."""
     if isinstance(before, Unknown):
         return more
     return before if isinstance(more, Unknown) else {**before, **more}
@@ -213,6 +214,7 @@ async def _hosts(
     workers: ProbeWorkers,
     wanted: tuple[str, ...],
 ) -> dict[str, Maybe[HostFacts]]:
+    """Read the `wanted` facts from all control planes and the chosen workers, and `health` from NotReady nodes."""
     control_planes = [node for node in objects if node.control_plane]
     chosen = _chosen([node for node in objects if not node.control_plane and not node.windows], workers)
     if len(control_planes) > 1:
@@ -231,6 +233,7 @@ async def _hosts(
 
 
 def _asked_on(facts: Sequence[str], *nodes: Asked) -> tuple[str, ...]:
+    """The facts that are asked on these kinds of nodes. A fact's name may be followed by its arguments."""
     return tuple(fact for fact in facts if FACTS[fact.partition(" ")[0]].on in nodes)
 
 

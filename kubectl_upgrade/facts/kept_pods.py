@@ -1,4 +1,7 @@
-"""Reads the pods that keep running while the kubelets of their nodes restart."""
+"""Reads the pods that keep running while the kubelets of their nodes restart.
+
+A *trait* is a property for which such a restart may harm a pod, such as a taint that it does not tolerate.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -42,7 +45,7 @@ async def with_gpu_access(world: World, pods: Sequence[KeptPod], nodes: Sequence
 
 
 def _with_answer(pod: KeptPod, host: Maybe[HostFacts] | None) -> KeptPod:
-    """The trait `nvidia-gpu` stays only if the node has not answered."""
+    """Replace the trait `nvidia-gpu` by `revocable-gpu`, or drop it. It stays if the node has not answered."""
     if not isinstance(host, HostFacts) or isinstance(host.gpu_access, Unknown):
         return pod
     traits = tuple(trait for trait in pod.traits if trait != "nvidia-gpu")
@@ -64,7 +67,10 @@ async def ask_for_applications(cluster: Cluster, facts: Facts) -> Facts:
 async def read_kept_pods(
     cluster: Cluster, nodes: Sequence[NodeObject], undrained: Collection[str] = ()
 ) -> Maybe[tuple[KeptPod, ...]]:
-    """Probes and volumes are noted only on `undrained` nodes, so that a patch upgrade keeps few pods in memory."""
+    """Read the pods of these nodes that have any trait.
+
+    Probes and volumes are noted only on `undrained` nodes, so that a patch upgrade keeps few pods in memory.
+    """
     if not nodes:
         return ()
     by_name = {node.name: node for node in nodes}
@@ -138,7 +144,10 @@ def _traits(pod: Json, node: NodeObject) -> Iterator[PodTrait]:
 
 
 def _is_refused_under(pressures: tuple[str, ...], pod: Json, placement: Placement) -> bool:
-    """Follows `Admit` in Kubernetes' pkg/kubelet/eviction/eviction_manager.go."""
+    """Whether a kubelet with these pressure conditions would reject the pod.
+
+    Follows `Admit` in Kubernetes' pkg/kubelet/eviction/eviction_manager.go.
+    """
     if not pressures or pod["spec"].get("priorityClassName") in _CRITICAL:
         return False
     if pressures != ("MemoryPressure",):
@@ -172,7 +181,10 @@ def _devices(container: Json) -> list[str]:
 
 
 def _probes_and_volumes(pod: Json, plugins: Mapping[str, str]) -> Iterator[PodTrait]:
-    """A claim whose volume could not be read counts as a CSI volume."""
+    """Yield the traits of the pod's probes and volumes.
+
+    A claim whose volume could not be read counts as a CSI volume.
+    """
     spec, containers = pod["spec"], _containers(pod)
     if any("readinessProbe" in container or "startupProbe" in container for container in containers):
         yield "probes"

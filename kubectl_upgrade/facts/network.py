@@ -16,7 +16,10 @@ from kubectl_upgrade.world import Cluster, Json
 
 
 async def read_pod_network(cluster: Cluster, nodes: Sequence[NodeObject]) -> Maybe[PodNetwork]:
-    """A healthy cluster takes two short lists: a DaemonSet's pods are read only if its status lacks one."""
+    """Read the state of the network's DaemonSets and of CoreDNS on the Linux nodes.
+
+    A healthy cluster takes two short lists: a DaemonSet's pods are read only if its status lacks one.
+    """
     linux = [node.name for node in nodes if not node.windows]
     return await unless_forbidden(_read(cluster, linux), "list daemonsets.apps or pods in all namespaces")
 
@@ -33,6 +36,7 @@ async def _read(cluster: Cluster, nodes: Sequence[str]) -> PodNetwork:
 
 
 def _if_network(daemon_set: Json) -> Json | None:
+    """The DaemonSet if it runs kube-proxy or a CNI plugin on any Linux node; otherwise None."""
     selector = daemon_set["spec"].get("template", {}).get("spec", {}).get("nodeSelector") or {}
     if selector.get("kubernetes.io/os") == "windows":
         return None
@@ -72,7 +76,7 @@ async def _pods(cluster: Cluster, namespace: str, labels: str) -> Sequence[Json]
 
 
 def _fault(pod: Json) -> str:
-    """With the pod's status, much as `kubectl get pods` shows it."""
+    """Say that the pod is not Ready, with its status much as `kubectl get pods` shows it."""
     status = pod.get("status", {})
     containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
     reasons = (container.get("state", {}).get("waiting", {}).get("reason") for container in containers)

@@ -22,7 +22,11 @@ class Pace:
 
 
 def pace_of(facts: Facts, *, timed: bool) -> Pace:
-    """`timed`: the facts are those for `apply`. Those for `plan` also take the time of repositories and registries."""
+    """Extract from the facts what slows a run down.
+
+    `timed` says that the time which the nodes took to answer is meaningful. That holds for the facts of `apply`,
+    whereas those of `plan` also wait for repositories and registries.
+    """
     grace: dict[str, int] = {}
     if not isinstance(facts.pods, Unknown):
         for pod in facts.pods:

@@ -73,7 +73,7 @@ def host_facts(outputs: Mapping[str, FactOutput], facts: Sequence[str]) -> HostF
 
 @lru_cache(maxsize=512)
 def _parse(name: str, output: FactOutput) -> object:
-    """Facts are immutable, and most of them are the same on many nodes and from one probe to the next."""
+    """Parse a script's output. This is cached, because facts are immutable and mostly the same on many nodes."""
     return FACTS[name].parse(output)
 
 

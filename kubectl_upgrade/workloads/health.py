@@ -1,4 +1,7 @@
-"""The health of a cluster's workloads at one moment, and the baseline that later states are compared with."""
+"""The health of a cluster's workloads at one moment, and the baseline that later states are compared with.
+
+A *revision* is the hash of a pod template. The run *answers for* a failure if that failure counts against it.
+"""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -308,6 +311,7 @@ class Baseline:
         return self.updated({workload: self._improved(workload, entry, health) for workload, entry in entries.items()})
 
     def _improved(self, workload: Workload, served: BaselineEntry, health: Health) -> BaselineEntry:
+        """The entry, extended by the revisions, nodes and replicas that work now. It never shrinks."""
         tally, entry = health.tally(workload), served
         if working := tally.revisions - served.revisions - _revisions(tally.unready):
             entry = replace(entry, revisions=served.revisions | working)
@@ -349,13 +353,16 @@ class Baseline:
 
 
 def _crash_loops(tally: Tally) -> int:
-    """Without the pods of a stuck rollout, which say nothing about the template that serves."""
+    """Count the crash-looping pods, except those of a stuck rollout, which say nothing about the serving template."""
     working = {pod.revision for pod in tally.live if pod.ready}
     return sum(pod.crash_looping and (pod.revision in working or not working) for pod in tally.unready)
 
 
 def _may_be_added(workload: Workload) -> bool:
-    """Nodes that join, and what belongs to them, may also leave again. A pod without a controller may end."""
+    """Whether a workload that appears during the run is added to the baseline.
+
+    Nodes that join, and what belongs to them, may also leave again. A pod without a controller may end.
+    """
     return workload.kind == DAEMON_SET or not (workload.is_per_node or workload.kind == POD)
 
 

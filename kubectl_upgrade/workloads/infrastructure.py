@@ -59,6 +59,7 @@ def node_health(raw: Json) -> NodeHealth:
 
 
 def _pressure(node: str, condition: Json) -> Replica:
+    """A condition such as DiskPressure, as a replica that is Ready unless the condition is true."""
     reason = (reason_and_message(condition) or "True") if condition["status"] == "True" else ""
     failed_at = transition_time(condition) if reason else 0
     return Replica(Workload(CONDITION, condition["type"]), node, not reason, reason, failed_at=failed_at)
@@ -71,14 +72,14 @@ def csi_drivers(csi_node: Json) -> tuple[Replica, ...]:
 
 
 def dra_driver(resource_slice: Json) -> Replica | None:
-    """None for a ResourceSlice that has no devices of a particular node."""
+    """The driver of a ResourceSlice, as a replica on its node. None if it has no devices of a particular node."""
     spec = resource_slice["spec"]
     is_local = spec.get("devices") and spec.get("nodeName")
     return Replica(Workload(DRA_DRIVER, spec["driver"]), spec["nodeName"], ready=True) if is_local else None
 
 
 def api_service(raw: Json) -> Replica | None:
-    """None for an API that kube-apiserver serves itself, which is always Available."""
+    """An APIService as a replica. None for an API that kube-apiserver serves itself, which is always Available."""
     if not raw.get("spec", {}).get("service"):
         return None
     workload, available = Workload(API_SERVICE, raw["metadata"]["name"]), condition_of(raw, "Available")

@@ -22,7 +22,7 @@ class PodSelectors:
     _labels: dict[Workload, Mapping[str, str]] = field(default_factory=dict)
 
     def note_namespaces(self, health: Health) -> None:
-        """`health` has all pods of its namespaces."""
+        """Remember how many pods each namespace has. `health` must have all pods of its namespaces."""
         pods: Counter[str] = Counter()
         for workload, instances in health.instances.items():
             pods[workload.namespace] += len(instances)
@@ -32,13 +32,16 @@ class PodSelectors:
         self._labels.update({workload: dict(owner.match_labels) for workload, owner in owners.items()})
 
     def unknown(self, workloads: Collection[Workload]) -> list[Workload]:
-        """Those whose owners are worth reading."""
+        """The workloads in large namespaces whose selectors are not known yet. Their owners are worth reading."""
         return [
             workload for workload in workloads if workload not in self._labels and self._is_large(workload.namespace)
         ]
 
     def covering(self, namespace: str, workloads: Collection[Workload]) -> dict[str, list[Workload]]:
-        """Selectors, each with the workloads all of whose pods it matches. Empty if the namespace has to be listed."""
+        """Map selectors such as `app in (db,web)` to the workloads all of whose pods they match.
+
+        The result is empty if the whole namespace has to be listed.
+        """
         by_keys: defaultdict[tuple[str, ...], list[Workload]] = defaultdict(list)
         labels = {workload: self._labels.get(workload, {}) for workload in workloads}
         common = set.intersection(*map(set, labels.values()))

@@ -319,7 +319,7 @@ class HealthReader:
         return {workload: owners[workload] for workload in workloads if workload in owners}
 
     async def _pods(self, path: str, labels: str = "") -> tuple[Replica, ...] | None:
-        """Pods that may run to completion are only used to measure outages."""
+        """List pods as replicas; None if RBAC forbids it. Those that may run to completion only go to `readiness`."""
         now = self.world.clock.now().timestamp()
         pods = await self._list(path, partial(server, now=now), shape=ReplicaShape, labels=labels, fields=UNFINISHED)
         if pods is None:

@@ -5,6 +5,9 @@ nobody, whatever its Ready condition says. Times are in seconds since 1970, by o
 
 The timestamps have limits. A pod that has failed its readiness probe and recovered between two lists shows no outage.
 If nobody saw a StatefulSet's pod terminate, its outage is counted from the creation of its replacement.
+
+A `Span` is a pair (since, until). As a time, `inf` means "not yet", so an outage that ends at `inf` is still going on,
+and a pod whose `ready_since` is `inf` is not Ready. `-inf` means "before anything that was seen".
 """
 
 from collections import defaultdict
@@ -27,6 +30,8 @@ _EARLIER = ""
 
 @dataclass(slots=True)
 class _Pod:
+    """A pod as it was in the latest list that had it, which was requested at `seen`."""
+
     replica: Replica
     seen: float
     ready_since: float = inf
@@ -49,11 +54,13 @@ class _Timeline:
     has_changed: bool = True
 
     def end(self, pod: _Pod, at: float) -> None:
+        """End the pod's Ready period at this time, if it has one, and add that period to `served`."""
         if pod.ready_since < inf:
             self.served.append((min(pod.ready_since, at), at))
             pod.ready_since, self.has_changed = inf, True
 
     def outages(self) -> list[Span]:
+        """The gaps between the periods in which any pod was Ready. This also merges overlapping periods in `served`."""
         merged: list[Span] = []
         for since, until in sorted(self.served):
             if merged and since < merged[-1][1] + _PRECISION_SECONDS:
@@ -187,6 +194,7 @@ class Readiness:
         await self._record_changes(unwanted)
 
     def _see(self, workload: Workload, pods: Sequence[Replica], requested_at: float) -> _Timeline | None:
+        """Update the workload's timeline from these pods, and return it. None if the workload is not followed."""
         if workload not in self._timelines:
             serves = any(pod.ready and not pod.terminating for pod in pods)
             if not serves or not workload.runs_pods or workload in self._broken:
@@ -210,7 +218,10 @@ class Readiness:
         return timeline
 
     def _follow(self, timeline: _Timeline, pod: _Pod, replica: Replica) -> None:
-        """The pod is new, or its Ready condition has changed. The condition only dates the last of several changes."""
+        """Update the Ready periods of a pod that is new, or whose Ready condition has changed.
+
+        The condition only dates the last of several changes, so the earliest known interruption ends the old period.
+        """
         now, ahead = self._now(), self._ahead(replica.node)
         changed = min(replica.changed_at - ahead, now)
         interruptions = [changed if replica.changed_at else now, self._deleted_at(replica)]
@@ -257,6 +268,7 @@ class Readiness:
             del self._timelines[workload]
 
     async def _record_changes(self, workloads: Iterable[Workload]) -> None:
+        """Update `outages` for these workloads, and pass those that have changed to `record`."""
         changes = {}
         for workload in workloads:
             timeline, spans = self._timelines.get(workload), self._earlier.get(workload, [])
@@ -283,7 +295,10 @@ class Readiness:
 
 
 def _may_surge(workload: Workload) -> bool:
-    """kube-proxy, like a StatefulSet, gets its new pod only when the old one is gone."""
+    """Whether a rollout may start a new pod before the old one stops.
+
+    kube-proxy, like a StatefulSet, gets its new pod only when the old one is gone.
+    """
     return workload.kind != STATEFUL_SET and not (workload.is_per_node and workload in ADD_ONS)
 
 

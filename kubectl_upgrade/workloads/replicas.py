@@ -39,6 +39,7 @@ _ROLLOUT_HASH = "rollouts-pod-template-hash"
 _TEMPLATE_HASHES = ("pod-template-hash", _ROLLOUT_HASH)
 _REVISION = "controller-revision-hash"
 _MANAGED_BY = "app.kubernetes.io/managed-by"
+# a container with fewer restarts is not in a crash loop
 _RESTARTS = 3
 # the kubelet forgets a container's back-off after a run of this length
 _BACK_OFF_RESET_SECONDS = 600
@@ -53,6 +54,8 @@ _workload = lru_cache(20_000)(Workload)
 
 
 class _Crash(NamedTuple):
+    """A container's last crash: when it exited, how long it had run, when it was restarted, and its restart count."""
+
     at: float
     after_seconds: float
     restarted_at: float
@@ -67,7 +70,7 @@ class _Crash(NamedTuple):
 
     @property
     def proof_seconds(self) -> int:
-        """A container in a crash loop has to outlive its last run by some margin."""
+        """How long the container has to run before it counts as recovered: its last run, plus a margin."""
         return int(self.after_seconds + min(self.after_seconds, _SHORT_RUN_SECONDS) + 2)
 
     @property
@@ -76,7 +79,10 @@ class _Crash(NamedTuple):
         return self.restarted_at - self.at >= _THIRD_BACK_OFF_SECONDS
 
     def may_recur(self, now: float) -> bool:
-        """A crash-looping container without a readiness probe is Ready whenever it runs."""
+        """Whether the container is in a crash loop and has not yet outlived its last run.
+
+        A crash-looping container without a readiness probe is Ready whenever it runs.
+        """
         is_loop = self.after_seconds < _SHORT_RUN_SECONDS or self.was_delayed
         return is_loop and abs(now - self.restarted_at) <= self.proof_seconds
 
@@ -162,7 +168,11 @@ def is_between_crashes(pod: Json, now: float) -> bool:
 
 
 def _failed_at(pod: Json, crashes: Iterable[_Crash]) -> float:
-    """A container without a readiness probe is Ready whenever it runs, so each crash renews the pod's condition."""
+    """Since when the pod has been failing, in seconds since 1970; 0 if it does not say.
+
+    A container without a readiness probe is Ready whenever it runs, so each crash renews the pod's condition. The
+    estimated start of its crash loop is therefore used if that is earlier.
+    """
     changed = transition_time(condition_of(pod, "Ready") or condition_of(pod, "PodScheduled"))
     return min(filter(None, (changed, *(max(crash.first_at, created_at(pod)) for crash in crashes))), default=0)
 
@@ -208,7 +218,10 @@ def identity(pod: Json) -> tuple[Workload, str]:
 
 
 def _of_replica_set(namespace: str, name: str, labels: dict[str, str]) -> tuple[Workload, str]:
-    """A ReplicaSet that is named after its template's hash belongs to a Deployment, which outlives a rollout."""
+    """The workload and the revision of a ReplicaSet.
+
+    A ReplicaSet that is named after its template's hash belongs to a Deployment, which outlives a rollout.
+    """
     revision = next((labels[key] for key in _TEMPLATE_HASHES if key in labels), "")
     if revision and name.endswith(f"-{revision}"):
         return _workload(DEPLOYMENT, f"{namespace}/{name.removesuffix(f'-{revision}')}"), revision

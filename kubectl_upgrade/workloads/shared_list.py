@@ -23,6 +23,8 @@ class SharedList[T]:
         """`every_seconds`: the shortest time between the starts of two lists. Slow lists are further apart."""
         self._clock, self._read, self._every_seconds = clock, read, every_seconds
         self._one_at_a_time = asyncio.Lock()
+        # The next list, which callers may still join. Its result is wrapped in a tuple, because the result None means
+        # that the caller who was to send it has been cancelled.
         self._open_list: asyncio.Future[tuple[T] | None] | None = None
         self._not_before = float("-inf")
 
@@ -37,9 +39,7 @@ class SharedList[T]:
                 return outcome[0]
 
     async def _list_for_all(self) -> T:
-        """List for all callers that join before the request starts. If cancelled, another caller takes
-        over.
-        """
+        """List for all callers that join before the request starts. If this is cancelled, one of them takes over."""
         shared_list = self._open_list = asyncio.get_running_loop().create_future()
         try:
             async with self._one_at_a_time:
@@ -57,6 +57,7 @@ class SharedList[T]:
         return listed
 
     async def _list(self, shared_list: asyncio.Future[tuple[T] | None]) -> T:
+        """Wait until the pause after the previous list is over, send the request, and compute the next pause."""
         clock = self._clock
         await asyncio.sleep(0)  # let callers of the same moment join
         wait = self._not_before - clock.monotonic()
@@ -72,7 +73,7 @@ class SharedList[T]:
             self._not_before = began + max(self._every_seconds, paced)
 
     def _close(self, shared_list: asyncio.Future[tuple[T] | None]) -> None:
-        """The request starts: later callers have to wait for the next list."""
+        """Stop callers from joining this list, because its request starts. They have to wait for the next one."""
         if self._open_list is shared_list:
             self._open_list = None
 

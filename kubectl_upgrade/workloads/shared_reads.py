@@ -8,7 +8,7 @@ from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners
 from kubectl_upgrade.workloads.shared_list import SharedSelection
 
-# A gate accepts a list that is a second old for this many pods that it would have to list again, up to the limit.
+# The health gate reuses a list for one second per 100 pods in it, but for at most 5 seconds.
 _PODS_PER_SECOND, _RECENT_SECONDS = 100, 5
 
 

@@ -41,7 +41,11 @@ class StaticPodJudge:
                 self._expected[node].add(workload)
 
     async def corrected(self, instances: Iterable[Replica]) -> list[Replica]:
-        """The instances of some Nodes and their pods, with the static pods that only their kubelets know as Ready."""
+        """Return the instances, with each missing or stale mirror pod replaced by its kubelet's report, if that is
+        Ready.
+
+        `instances` must include the Nodes themselves, because only the kubelets of Ready Nodes are asked.
+        """
         instances = list(instances)
         mirrors = [instance for instance in instances if instance.workload.kind == STATIC_POD]
         for mirror in mirrors:
@@ -60,6 +64,7 @@ class StaticPodJudge:
         return [*kept, *ready.values()]
 
     async def _ask_kubelets(self, nodes: Collection[str]) -> list[Replica]:
+        """Ask the kubelets of these nodes for their static pods, through one control plane."""
         asked = next((machine for machine in self.control_planes if machine.name in nodes), self.control_planes[0])
         names, now, pods = sorted(nodes), self.world.clock.now().timestamp(), []
         for some in batched(names, _NODES_PER_REQUEST, strict=False):

@@ -46,13 +46,13 @@ def nodes_reachable(facts: Facts, _: CheckContext) -> Iterator[Finding]:
 
 
 def is_down(facts: Facts, node: NodeObject) -> bool:
-    """Whether neither its kubelet nor ssh answers. That is one finding, of nodes-reachable."""
+    """Whether the node is NotReady and does not answer over ssh either. Only nodes-reachable reports such a node."""
     host = facts.hosts.get(node.name)
     return not node.ready and isinstance(host, Unknown) and not isinstance(host, FailedLogin) and host != NOT_ASKED
 
 
 def last_resort(facts: Facts, node: NodeObject) -> str:
-    """The end of the fix for a Node that is not Ready. A machine that answers is not gone."""
+    """The advice to remove a NotReady node, for the end of a fix. Empty if its machine still answers over ssh."""
     if isinstance(facts.hosts.get(node.name), HostFacts):
         return ""
     if node.control_plane:  # deleting the Node would leave its etcd member behind
@@ -61,7 +61,10 @@ def last_resort(facts: Facts, node: NodeObject) -> str:
 
 
 def lacks_control_plane(facts: Facts) -> bool:
-    """Whether nodes-reachable blocks on a control plane. What the planner leaves out for that reason is no finding."""
+    """Whether a control plane could not be reached.
+
+    nodes-reachable blocks then, so other checks do not report what the planner leaves out for that reason.
+    """
     return any(isinstance(facts.hosts.get(node.name), Unknown) for node in facts.control_planes)
 
 

@@ -50,10 +50,8 @@ def _finding(same: Sequence[DryRun], admission: Admission) -> Finding:
     acts = some_of([dry_run.act for dry_run in same], len(same))
     if dry_run.outcome in _BLOCKING_OUTCOMES:
         errors = sorted({dry_run.kubeadm_error for dry_run in same} - {""})
-        intermediate_versions = f" (kubeadm would fail with {', '.join(errors)})" if errors else ""
-        return Finding(
-            Level.BLOCKER, f"{_refusal(dry_run)} to {acts}{intermediate_versions}: {dry_run.said}", fix=_fix(same)
-        )
+        consequence = f" (kubeadm would fail with {', '.join(errors)})" if errors else ""
+        return Finding(Level.BLOCKER, f"{_refusal(dry_run)} to {acts}{consequence}: {dry_run.said}", fix=_fix(same))
     if dry_run.outcome == "untried":
         message = f"{dry_run.by} does not support dry runs, so it is unknown whether it allows the upgrade to {acts}"
         return Finding(

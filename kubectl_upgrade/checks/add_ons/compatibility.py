@@ -40,6 +40,7 @@ def add_ons(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckContext) -> Iterator[Finding]:
+    """Compare one release of an add-on with the table. `line` is its minor version, or empty if the tag has none."""
     what = f"{add_on.name} {line}".rstrip() + f" ({some_of(workloads)})"
     # a release that the table lacks supports no newer Kubernetes than the next one does
     later = (
@@ -48,6 +49,7 @@ def _judge(add_on: AddOn, line: str, workloads: Sequence[str], context: CheckCon
         if line and natural_sort_key(candidate.line) >= natural_sort_key(line)
     )
     release = next(later, None)
+    # if that newer release supports the target, it says nothing about this one
     if release and release.line != line and context.target.minor <= _minor(release.up_to):
         release = None
     if add_on.retired:

@@ -63,7 +63,7 @@ def coredns_migratable(facts: Facts, context: CheckContext) -> Iterator[Finding]
 
 
 def _absent(config: KubeadmConfig) -> Finding:
-    """kubeadm's preflight checks look for CoreDNS even if ClusterConfiguration disables DNS."""
+    """The blocker for a missing ConfigMap coredns, which kubeadm looks for even if kubeadm-config disables DNS."""
     message = "the ConfigMap coredns does not exist, which kubeadm treats like an unknown CoreDNS version"
     if config.dns_disabled:
         return Finding(
@@ -77,6 +77,7 @@ def _absent(config: KubeadmConfig) -> Finding:
 
 
 def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Corefile) -> Iterator[Finding]:
+    """Report the first blocker, or else the first warning, that any hop's kubeadm has with the existing CoreDNS."""
     images = answers.dns_images
     if isinstance(images, Unknown):
         yield Finding(Level.WARN, f"could not determine the running CoreDNS version: {images.reason}", waivable=False)
@@ -104,7 +105,7 @@ def _present(facts: Facts, context: CheckContext, answers: AddOns, corefile: Cor
 
 
 def _migration(config: KubeadmConfig, minor: int, version: Version | None) -> _Migration:
-    """`version` is None while no release of that minor is chosen."""
+    """The CoreDNS that this minor's kubeadm migrates to. `version` is None while no patch release is chosen."""
     rule = images_with(version) if version else None
     release = _release(f"coredns:{rule.coredns}") if rule else shipped_with(minor)
     if minor >= _FOLLOWS_TAG_SINCE:
@@ -143,6 +144,7 @@ def _release(image: str) -> Version | None:
 
 
 def _why_unsupported(release: Version | None, shipped: Version | None) -> str:
+    """Why a kubeadm that installs `shipped` cannot upgrade from `release`; empty if no reason is known."""
     if release is None or release == shipped:
         return ""
     if shipped is not None and release > shipped:
@@ -151,6 +153,7 @@ def _why_unsupported(release: Version | None, shipped: Version | None) -> str:
 
 
 def _plugins(corefile: Corefile, hop: _Migration) -> Iterator[Finding]:
+    """Report the plugins and options in the Corefile that kubeadm's migration library does not know."""
     unsupported = sorted({plugin.name for plugin in corefile.plugins} - _PLUGINS.keys())
     unsupported += sorted(
         {
@@ -206,6 +209,7 @@ _KNOWN = frozenset(Version(1, minor, patch) for minor, patches in _PATCHES.items
 # is missing: the library lists it, but compares only the first word and so does not recognise it
 _ADDRESSES = r"\d{1,3}\.\d{1,3}\.\d{1,3}\.\d{1,3}|[0-9A-Fa-f]{1,4}:[:0-9A-Fa-f]+:[0-9A-Fa-f]{1,4}"
 _PLUGINS: Mapping[str, str] = {
+    # `^(?!)` never matches: such a plugin has no known option
     "autopath": r"^(?!)",
     "cache": r"^(denial|disable|keepttl|prefetch|serve_stale|servfail|success)$",
     "errors": r"^(consolidate|stacktrace)$",

@@ -51,6 +51,10 @@ def drained_webhooks(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 def _outage(
     webhook: ServedWebhook, pods: Sequence[MovingPod], order: Sequence[str], context: CheckContext
 ) -> _Outage | None:
+    """How the drains would leave the webhook without a Ready pod; None if one always remains.
+
+    `order` has the names of the drained nodes, in the order of their drains.
+    """
     nodes = {pod.node for pod in pods}
     if not nodes <= set(order):
         return None
@@ -72,7 +76,7 @@ def _outage(
 
 
 def _findings(webhooks: Sequence[ServedWebhook], outage: _Outage) -> Iterator[Finding]:
-    """At most one, for the webhooks of one Service."""
+    """Yield at most one finding for the webhooks of one Service: the worst consequence of their outage."""
     fix = f"{outage.remedy}, exclude these requests from the webhook, or set its failurePolicy to Ignore meanwhile"
     if intercepting := _intercepted(webhooks, outage.fatal, certainly=True):
         yield Finding(Level.BLOCKER, f"{outage.cause}. It serves {intercepting}, so the drain would deadlock", fix=fix)

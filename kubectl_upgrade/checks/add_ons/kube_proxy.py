@@ -38,7 +38,8 @@ def kube_proxy_mode(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     config, rules = facts.kubeadm_config, rules_up_to(context.target)
     if isinstance(facts.kube_proxy, Unknown) and not facts.kube_proxy.needed:
         return
-    # kubeadm-config-maps reports a ConfigMap that is missing or cannot be read
+    # `mode` is "" if the ConfigMap sets none, and kube-proxy then uses its default. It is None if it is not known:
+    # the check kubeadm-config-maps reports a ConfigMap that is missing or cannot be read
     mode = facts.add_ons.kube_proxy_mode if isinstance(facts.add_ons, AddOns) else None
     if mode is not None and not config.proxy_disabled:
         yield from _running_modes(facts, context, mode or "iptables")
@@ -53,6 +54,10 @@ def kube_proxy_mode(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _running_modes(facts: Facts, context: CheckContext, configured: str) -> Iterator[Finding]:
+    """Report the nodes on which kube-proxy runs in another mode than its ConfigMap selects, or does not respond.
+
+    A node reports its mode as "" if no kube-proxy runs there, and as "unknown" if kube-proxy does not respond.
+    """
     nodes: dict[str, list[str]] = {}
     for node, _, system in systems(facts):
         if system.kube_proxy_mode not in {"", configured}:
@@ -76,11 +81,12 @@ def _running_modes(facts: Facts, context: CheckContext, configured: str) -> Iter
 
 
 def _deprecated(rule: DeprecatedProxyMode, facts: Facts, target: Version) -> Finding:
+    """Report a deprecated mode: as a blocker if the upgraded kube-proxy would not start in it, else as a warning."""
     given = facts.configured.get("kube-proxy")
-    enabled = isinstance(given, ComponentFlags) and rule.gate in given.gates and rule.gate not in given.off
-    last = Version.parse(f"{rule.removed_in if enabled else rule.disabled_in}.0")
+    gate_is_on = isinstance(given, ComponentFlags) and rule.gate in given.gates and rule.gate not in given.off
+    first_failing = Version.parse(f"{rule.removed_in if gate_is_on else rule.disabled_in}.0")
     # the plan does not upgrade a kube-proxy that kubeadm does not manage
-    fails = target.minors_above(last) >= 0 and not facts.kubeadm_config.proxy_disabled
+    fails = target.minors_above(first_failing) >= 0 and not facts.kubeadm_config.proxy_disabled
     return Finding(
         Level.BLOCKER if fails else Level.WARN,
         f"kube-proxy is set to {rule.mode} mode, which is deprecated: v{rule.disabled_in} disables it unless the "

@@ -74,6 +74,8 @@ def _api_version(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 def _kube_proxy(facts: Facts, context: CheckContext) -> Iterator[Finding]:
     if facts.kubeadm_config.proxy_disabled:
         return
+    # `answer` is the configuration in the ConfigMap, or None without one. `facts.kube_proxy` is the DaemonSet's
+    # version, and is Unknown with `needed=False` if there is no DaemonSet.
     answer = facts.add_ons.kube_proxy if isinstance(facts.add_ons, AddOns) else facts.add_ons
     deployed = not isinstance(facts.kube_proxy, Unknown)
     deleted = isinstance(facts.kube_proxy, Unknown) and not facts.kube_proxy.needed

@@ -1,4 +1,8 @@
-"""Decides which manual edits of static pod manifests an upgrade keeps."""
+"""Decides which manual edits of static pod manifests an upgrade keeps.
+
+In a `Difference`, `now` is the value in the manifest and `later` is the one that kubeadm would write. None means that
+the setting is missing on that side. A flag's *successor* is the flag that replaces it.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -118,6 +122,7 @@ def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept
 def _replaced_by_edits(
     host: HostFacts, component: str, differences: Sequence[Difference], kept: Sequence[Difference]
 ) -> dict[str, str]:
+    """Map each flag that kubeadm would add to its successor, if a kept manual edit already sets that successor."""
     edited = {edit.what for edit in kept if edit.now is not None}
     gates = {gate for given in _manifest_flags(host, component) for gate in given.gates}
     return {
@@ -135,6 +140,7 @@ def _manifest_flags(host: HostFacts, component: str) -> list[ComponentFlags]:
 
 
 def _is_reported(difference: Difference, rendered: Rendered) -> bool:
+    """Whether a difference is reported at all. Those that only an upgrade or another kubeadm explains are not."""
     if difference.what == f"--{EMULATED_VERSION}" and difference.later is None:
         return False  # left by an aborted two-step upgrade; the next plan removes it
     if difference.what == "image":
@@ -143,6 +149,7 @@ def _is_reported(difference: Difference, rendered: Rendered) -> bool:
 
 
 def _configured(facts: Facts, component: str) -> set[str]:
+    """The flags, variables and volumes that kubeadm-config sets for the component."""
     config = facts.kubeadm_config
     flags = {f"--{flag}" for given in config.given if given.component == component for flag in given.flags}
     return flags.union(config.extra_parts.get(component, ()))

@@ -15,6 +15,7 @@ from kubectl_upgrade.model.names import CONTROL_PLANE_COMPONENTS, MANIFESTS_FOLD
 from kubectl_upgrade.model.unknown import NOT_ASKED, Unknown
 
 _GATE = "PreventStaticPodAPIReferences"
+# the minor versions since which kubelets refuse static pods that reference API objects, and no longer have the gate
 _REFUSED_SINCE, _GATE_REMOVED = 34, 37
 _KUBEADM_PODS = frozenset({"etcd", *CONTROL_PLANE_COMPONENTS})
 
@@ -80,7 +81,10 @@ def _refused(node: NodeObject, refers: Mapping[str, str], context: CheckContext)
 
 
 def _copies(manifests: ManifestFiles, node: str) -> Iterator[Finding]:
-    """Moving a pod's only manifest stops the pod, so the advice always leaves one in place."""
+    """Report duplicate manifests, and files without a pod name.
+
+    Moving a pod's only manifest stops the pod, so the advice always leaves one in place.
+    """
     copied = _copied(manifests)
     for file, pod in sorted(copied.items()):
         yield Finding(
@@ -210,7 +214,10 @@ def _install_matching_kubeadm(rendered: Rendered) -> str:
 
 
 def _where_to_add(component: str, differences: Sequence[Difference]) -> str:
-    """kubeadm-config can set flags and variables, and volumes except etcd's. Anything else needs a patch."""
+    """Say where to configure these settings.
+
+    kubeadm-config can set flags and variables, and volumes except etcd's. Anything else needs a patch.
+    """
     configurable: tuple[str, ...] = ("--", "env ")
     if component != "etcd":
         configurable += ("volume ", "mount ")
@@ -247,7 +254,10 @@ def _how_to_keep(component: str, rendered: Rendered) -> str:
 
 
 def _how_to_choose(component: str, conflicts: Sequence[Difference], config: KubeadmConfig) -> str:
-    """kubeadm-config applies to all control planes, so one node's value does not belong there."""
+    """Say how to keep either the manifest's values or kubeadm's.
+
+    kubeadm-config applies to all control planes, so one node's value does not belong there.
+    """
     section = SECTIONS[component]
     given = {f"--{flag}" for setting in config.given if setting.component == component for flag in setting.flags}
     shared = [conflict.what for conflict in conflicts if conflict.what in given]

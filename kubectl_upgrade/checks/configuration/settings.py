@@ -65,9 +65,11 @@ def settings_kept(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Report the settings in the kubelets' config.yaml that the plan keeps, overwrites, or cannot compare."""
     missed = missed_uploads(facts)
     conflicts = defaultdict[str, list[str]](list)
     unknown = defaultdict[str, list[str]](list)
+    # (differences, whether they are manual edits) → the nodes that have them
     kubelets = defaultdict[tuple[tuple[Difference, ...], bool], list[str]](list)
     unchanged = set() if context.restarts_control_planes else {node.name for node in facts.control_planes}
     for node, changed, edits in changed_kubelets(facts):
@@ -97,6 +99,7 @@ def _kubelets(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
+    """Report the add-on objects that kubeadm would create. `later` is set if a Service's address is already taken."""
     for difference in objects:
         name = difference.what.removesuffix(ABSENT)
         if difference.later:
@@ -112,6 +115,7 @@ def _absent(facts: Facts, objects: Sequence[Difference]) -> Iterator[Finding]:
 
 
 def _in_api(objects: Sequence[Difference], context: CheckContext) -> Iterator[Finding]:
+    """Report the manual edits of the API objects of CoreDNS and kube-proxy, object by object."""
     by_object = defaultdict[str, list[Difference]](list)
     for difference in objects:
         if is_other_repository(difference) and not context.reconfigures:

@@ -76,7 +76,9 @@ def _expiring_cas(known: Mapping[str, Certificates]) -> Iterator[Finding]:
 
 
 def _kubelet_serving(known: Mapping[str, Certificates]) -> Iterator[Finding]:
-    """Without serverTLSBootstrap a kubelet creates its serving certificate once, and nothing renews it
+    """Warn about kubelet serving certificates that expire soon.
+
+    Without serverTLSBootstrap a kubelet creates its serving certificate once, and nothing renews it
     (https://github.com/kubernetes/kubernetes/issues/99418). Only clients that verify it are affected.
     """
     ends = {
@@ -96,6 +98,7 @@ def _kubelet_serving(known: Mapping[str, Certificates]) -> Iterator[Finding]:
 
 
 def _kubelet(node: str, pki: Certificates) -> Iterator[Finding]:
+    """Report a kubelet's client certificates if they are overdue for renewal. The fact names no CA for those."""
     for certificate in pki.certificates:
         left = certificate.ends - pki.now
         if certificate.name == _STARTS_WITH:
@@ -111,7 +114,9 @@ def _kubelet(node: str, pki: Certificates) -> Iterator[Finding]:
 
 
 def _embedded(node: str, certificate: Certificate, pki: Certificates) -> Iterator[Finding]:
-    """Neither kubeadm nor the kubelet renews a certificate that is embedded in kubelet.conf. Another tool may renew
+    """Report the client certificate in kubelet.conf if it expires soon.
+
+    Neither kubeadm nor the kubelet renews a certificate that is embedded in kubelet.conf. Another tool may renew
     short-lived ones, so these are only reported in the last tenth of their lifetime.
     """
     left = certificate.ends - pki.now
@@ -225,6 +230,7 @@ def _renewable(known: Mapping[str, Certificates], external_cas: Iterable[str]) -
 
 
 def _signed(pki: Certificates) -> list[Certificate]:
+    """The certificates for which the fact names a CA, which excludes those of the kubelet."""
     return [certificate for certificate in pki.certificates if certificate.authority]
 
 

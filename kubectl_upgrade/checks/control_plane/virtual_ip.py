@@ -60,7 +60,10 @@ def _only_holder(name: str, seen: EndpointSeen) -> Finding:
 
 
 def _several_holders(holding: Mapping[str, EndpointSeen]) -> Iterator[Finding]:
-    """An address can stay on a node whose kube-vip has stopped (https://github.com/kube-vip/kube-vip/issues/824)."""
+    """Warn if several nodes have the virtual IP.
+
+    An address can stay on a node whose kube-vip has stopped (https://github.com/kube-vip/kube-vip/issues/824).
+    """
     if len(holding) > 1:
         address = next(iter(holding.values())).virtual_ip
         yield finding_on(

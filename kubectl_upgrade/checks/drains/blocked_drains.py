@@ -64,12 +64,13 @@ def disruption_budgets(facts: Facts, context: CheckContext) -> Iterator[Finding]
     yield from _guarded_twice(guarded, budgets)
     for budget in facts.budgets:
         if budget.rule == "" and budget.trouble:
-            yield Finding(Level.WARN, f"PDB {budget}: {budget.trouble}", fix=_look(budget))
+            yield Finding(Level.WARN, f"PDB {budget}: {budget.trouble}", fix=_describe_hint(budget))
     replicas = Counter((pod.namespace, pod.owner) for pod in facts.pods)
     yield from _held(guarded, budgets, replicas, context)
 
 
 def _guarded_twice(guarded: Sequence[MovingPod], budgets: dict[tuple[str, str], Pdb]) -> Iterator[Finding]:
+    """Report the pods that several PodDisruptionBudgets select."""
     pods: dict[tuple[str, tuple[str, ...]], list[MovingPod]] = {}
     for pod in guarded:
         if len(pod.budgets) > 1:
@@ -91,6 +92,10 @@ def _held(
     replicas: Counter[tuple[str, str]],
     context: CheckContext,
 ) -> Iterator[Finding]:
+    """Report the PodDisruptionBudgets that currently refuse the eviction of one of the `guarded` pods.
+
+    `replicas` counts the pods by namespace and owner.
+    """
     held: dict[tuple[str, str], list[MovingPod]] = {}
     for pod in guarded:
         key = pod.namespace, pod.budgets[0]
@@ -116,7 +121,7 @@ def _held(
 
 
 def _managed(budget: Pdb, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
-    """For a PodDisruptionBudget by which an operator holds a pod until it has moved that pod's role to another one."""
+    """The finding for a PDB with which an operator holds a pod until it has moved that pod's role to another one."""
     message = f"PodDisruptionBudget {budget} ({budget.rule}) is managed by {budget.owner}"
     if alone:
         return Finding(
@@ -132,10 +137,12 @@ def _managed(budget: Pdb, pods: Sequence[MovingPod], *, alone: bool) -> Finding:
 
 
 def _finding(budget: Pdb, pods: Sequence[MovingPod], *, can_surge: bool) -> Finding:
-    """For a PDB that allows no eviction now."""
+    """The finding for any other PDB that allows no eviction now."""
     where = _stopped(pods)
     if budget.trouble:
-        return Finding(Level.BLOCKER, f"PDB {budget} allows no eviction, {budget.lack}: {where}", fix=_look(budget))
+        return Finding(
+            Level.BLOCKER, f"PDB {budget} allows no eviction, {budget.lack}: {where}", fix=_describe_hint(budget)
+        )
     if budget.never:
         fix = (
             f"let it allow one eviction until the upgrade is done: kubectl -n {budget.namespace} edit pdb {budget.name}"
@@ -150,11 +157,11 @@ def _finding(budget: Pdb, pods: Sequence[MovingPod], *, can_surge: bool) -> Find
 
 
 def _stopped(pods: Sequence[MovingPod]) -> str:
-    """Nodes come in the order in which they are drained."""
+    """Say which drains wait for which pods. The nodes are named in the order of `pods`."""
     return f"the drain of {_nodes_of(pods)} waits for {some_of([str(pod) for pod in pods])}"
 
 
-def _look(budget: Pdb) -> str:
+def _describe_hint(budget: Pdb) -> str:
     return f"find and fix the cause: kubectl -n {budget.namespace} describe pdb {budget.name}"
 
 

@@ -103,6 +103,7 @@ def stateful_set_majority(facts: Facts, context: CheckContext) -> Iterator[Findi
         return  # unmanaged-pods and outdated-pods report it
     ready = Counter(pod.workload_name for pod in facts.pods if pod.kind == STATEFUL_SET and pod.ready)
     members = (pod for pod in _evicted(facts, context) if pod.ready and holds.may_need_majority(pod))
+    # StatefulSet → the drained node with most of its Ready pods, and their number
     fullest: dict[str, tuple[str, int]] = {}
     for (name, node), count in Counter((pod.workload_name, pod.node) for pod in members).most_common():
         fullest.setdefault(name, (node, count))

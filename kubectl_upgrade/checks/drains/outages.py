@@ -27,7 +27,10 @@ class Outages:
 
 
 def expected_outages(facts: Facts, pods: Sequence[MovingPod], drained: set[str], surge: Collection[str]) -> Outages:
-    """Whether another node has capacity is left to the forecast."""
+    """Predict the outages that the drains of the `drained` nodes cause. `surge` has the Deployments of --surge.
+
+    This only considers where pods may run. Whether another node has capacity is left to the drain forecast.
+    """
     destinations, replaced_first = Destinations(facts.nodes, facts.volumes), _replaced_first(facts)
     replicas = defaultdict[str, list[MovingPod]](list)
     for pod in pods:
@@ -49,7 +52,7 @@ def expected_outages(facts: Facts, pods: Sequence[MovingPod], drained: set[str],
 
 
 def _serves(pod: MovingPod) -> bool:
-    """A drain lets a pod finish if it can, and has the annotation against evictions."""
+    """Whether the pod counts as a replica that serves, unlike one that runs to completion or that a drain waits for."""
     return not pod.finishes or (may_serve_without_restarts(pod.kind) and not pod.do_not_evict)
 
 
@@ -87,6 +90,7 @@ def only_worker(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _exhausted_budgets(pods: Sequence[MovingPod], budgets: Sequence[Pdb]) -> list[str]:
+    """The PodDisruptionBudgets that allow the eviction of some of these pods, but not of all."""
     guarded = Counter((pod.namespace, name) for pod in pods for name in pod.budgets)
     return [str(budget) for budget in budgets if guarded[budget.namespace, budget.name] > budget.allowed > 0]
 

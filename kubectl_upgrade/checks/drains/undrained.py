@@ -1,4 +1,8 @@
-"""Checks the nodes whose kubelets restart under running pods, in any kind of plan."""
+"""Checks the nodes whose kubelets restart under running pods, in any kind of plan.
+
+A *trait* is a property of a pod, such as using a GPU. A *hazard* is a known behavior of a kubelet version that harms
+pods with a certain trait when that kubelet starts.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -95,7 +99,7 @@ def _hazards(restarts: KubeletRestarts) -> dict[Hazard, set[str]]:
 
 
 def _with_selinux(nodes: set[str], facts: Facts) -> set[str]:
-    """A node that was not probed may have it, unless all that were do not."""
+    """Those of the nodes that may have SELinux. One that was not probed counts, unless the probed ones all lack it."""
     known = {name: host.system.selinux for name, host in facts.known_hosts.items() if isinstance(host.system, System)}
     presumed = not nodes & known.keys() or any(known.values())
     return {name for name in nodes if known.get(name, presumed)}
@@ -183,7 +187,10 @@ def rejections(kept: Maybe[Sequence[KeptPod]], restarts: KubeletRestarts) -> Ite
 
 
 def _without_node(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """A drain cannot save a pod that no node matches. An upgrade leaves that to its forecast."""
+    """Report the pods that a drain would leave Pending because no node matches them.
+
+    An upgrade leaves that to its drain forecast, so this only concerns plans that keep the version.
+    """
     if not context.same_version or context.drains_all or isinstance(facts.pods, Unknown):
         return
     if any(node.provider_id for node in facts.nodes):
@@ -205,7 +212,7 @@ def _without_node(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 @merge_nodes
 def _pressure(facts: Facts, context: CheckContext, restarts: KubeletRestarts) -> Iterator[Finding]:
-    """It names no pods, because the kubelet is evicting them."""
+    """Warn about kubelets that would restart under pressure. No pods are named, as the kubelet is evicting them."""
     pods = () if isinstance(facts.kept_pods, Unknown) else facts.kept_pods
     exposed = {pod.node for pod in pods if pod.is_evictable and "under-pressure" in pod.traits and pod.node in restarts}
     outcome = f"`apply` waits up to {PRESSURE_SECONDS} s for it to end, then skips a worker or stops on a control plane"
@@ -229,6 +236,7 @@ def _findings(pods: list[KeptPod], blocking: set[KeptPod], what: str, fix: str) 
 
 
 def _with_new_minor(facts: Facts, context: CheckContext) -> set[str]:
+    """The nodes under --no-drain whose kubelet changes its minor version."""
     undrained = (node for node in facts.nodes if node.name in context.undrained)
     return {node.name for node in undrained if needs_drain(node.kubelet, context.target)}
 

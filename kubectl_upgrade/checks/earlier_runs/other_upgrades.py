@@ -1,4 +1,7 @@
-"""Checks for other upgrades that are in progress, and for leftovers of earlier runs."""
+"""Checks for other upgrades that are in progress, and for leftovers of earlier runs.
+
+A run's *fence* is its mark on a node, which makes the node reject the actions of every other run.
+"""
 
 from collections.abc import Collection, Iterator
 
@@ -142,6 +145,7 @@ def leftovers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _units(name: str, record: RunRecord, owners: set[str]) -> Iterator[Finding]:
+    """Report actions that are still running, although their run is not one of the `owners`."""
     for unit in record.units:
         short_run_id = unit.unit.removeprefix("upgrade-cp-")[:8]
         if short_run_id == PREPARE_RUN_ID[:8] and unit.action[:1] == ("backup-etcd",):
@@ -158,6 +162,7 @@ def _units(name: str, record: RunRecord, owners: set[str]) -> Iterator[Finding]:
 
 
 def _directories(name: str, host: HostFacts, owners: set[str]) -> Iterator[Finding]:
+    """Report the directories that runs other than the `owners` have left on the node."""
     if not isinstance(host.system, System):
         return
     by_dnf = isinstance(host.packages, Packages) and host.packages.family == DNF.name

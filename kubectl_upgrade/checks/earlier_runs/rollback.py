@@ -1,4 +1,8 @@
-"""The check of configuration changes that a rollback would revert."""
+"""The check of configuration changes that a rollback would revert.
+
+`Settings` maps the *place* of each setting, such as `apiServer.extraArgs.v`, to its value. `was` has them from the
+backup that was taken before the upgrade, and `now` from the cluster.
+"""
 
 import json
 import re
@@ -108,6 +112,7 @@ def _dropped_gates(target: Version) -> set[str]:
 
 
 def _without_dropped_gates(settings: Settings, target: Version) -> Settings:
+    """The settings without the feature gates that the upgrade itself may have dropped."""
     dropped, kept = _dropped_gates(target), {}
     for place, value in settings.items():
         if place.endswith(".extraArgs.feature-gates"):
@@ -178,7 +183,10 @@ def _manual_edits(node: str, host: HostFacts, target: Version) -> Iterator[Findi
 def _reverted_edits(
     name: str, was: Settings, now: Settings, differences: Maybe[tuple[Difference, ...]]
 ) -> Iterator[Finding]:
-    """The upgrade has changed this workload too, so only the settings that differ from kubeadm's count."""
+    """Report the edits of an add-on's Deployment or DaemonSet that the rollback reverts.
+
+    The upgrade has changed this workload too, so only the settings that differ from kubeadm's count.
+    """
     changed = _changed_places(was, now)
     if isinstance(differences, Unknown):
         edits = [place for place in changed if not place.endswith(".image")]

@@ -1,4 +1,7 @@
-"""The check that etcd is new enough for the target version."""
+"""The check that etcd is new enough for the target version.
+
+kubeadm-config's `etcd_image_tag` and `etcd_image_repository` are the string `none` if they are not set.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -64,6 +67,7 @@ def etcd_minimum(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _pinned(facts: Facts, context: CheckContext) -> Iterator[Finding]:
+    """Report an etcd.local.imageTag that is too old for the target's kubeadm, or that keeps etcd behind."""
     config = facts.kubeadm_config
     version = etcd_version(config.etcd_image_tag)
     if version is None:
@@ -96,7 +100,10 @@ def _pinned(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _how_to_unpin(config: KubeadmConfig) -> str:
-    """Without the tag, kubeadm asks etcd's repository for its own tags, which quay.io/coreos does not have."""
+    """Say how to remove the pinned tag.
+
+    Without the tag, kubeadm asks etcd's repository for its own tags, which quay.io/coreos does not have.
+    """
     if config.etcd_image_repository in {"none", config.image_repository}:
         return "remove the tag"
     return (
@@ -116,6 +123,7 @@ def _planned_tag(rule: EtcdRule, minor: str, context: CheckContext) -> Maybe[str
 
 
 def _members(facts: Facts, rule: EtcdRule, minor: str, planned: Maybe[str]) -> Iterator[Finding]:
+    """Report the stacked members that are too old for `minor`. `planned` is the tag that the plan installs first."""
     for name, etcd, version in facts.upgraded_etcd:  # nodes-reachable and node-answers report the others
         if version is None:
             message = (
@@ -161,7 +169,10 @@ def _too_old(version: Version, rule: EtcdRule, minor: str, planned: Maybe[str], 
 
 
 def _how_to_provide(config: KubeadmConfig, unavailable: UnavailableImage) -> str:
-    """Pinning the tag would not help, because kubeadm could not pull it either."""
+    """Say how to make the etcd image available.
+
+    Pinning the tag would not help, because kubeadm could not pull it either.
+    """
     image, official = f"{etcd_repository(config)}:{unavailable.tag}", f"{OFFICIAL_REGISTRY}/etcd:{unavailable.tag}"
     if unavailable.state != "absent":
         how = f"run `crictl pull {image}` on every control plane, with --username if the registry requires a login"
@@ -184,7 +195,7 @@ def _manual_fix(config: KubeadmConfig, version: Version, rule: EtcdRule, minor: 
 
 
 def _external_versions(facts: Facts) -> dict[str, Version]:
-    """By URL. node-answers reports endpoints without a version."""
+    """The version of each external etcd endpoint, by URL. node-answers reports endpoints without a version."""
     versions = {}
     for host in facts.known_hosts.values():
         if isinstance(host.external_etcd, Unknown):

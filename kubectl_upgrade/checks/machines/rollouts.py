@@ -64,7 +64,10 @@ def _refused(patch: RefusedPatch) -> Finding:
 
 
 def _pinned(group: DeploymentObject, target: Version) -> Finding:
-    """If the version is still to be changed, the provider may choose another image, so this is only a warning."""
+    """The finding for Machines whose image has another kubelet than their template specifies.
+
+    If the version is still to be changed, the provider may choose another image, so this is only a warning.
+    """
     return Finding(
         Level.BLOCKER if group.version == target else Level.WARN,
         f"MachineDeployment {group} specifies {group.version}, but Machines from its current template run another "
@@ -75,7 +78,10 @@ def _pinned(group: DeploymentObject, target: Version) -> Finding:
 
 
 def _control_plane(group: DeploymentObject, plane: ControlPlaneObject, target: Version) -> Iterator[Finding]:
-    """A topology updates its control plane object itself. machine-drains reports an unreadable one."""
+    """Report a Cluster's control plane object that would keep Cluster API from creating the new Machines.
+
+    A topology updates its control plane object itself. machine-drains reports an unreadable one.
+    """
     stuck = f"Cluster API would create no {target} Machine for MachineDeployment {group}"
     if not plane.exists and "All" not in group.skipped_checks:
         yield Finding(
@@ -97,7 +103,10 @@ def _control_plane(group: DeploymentObject, plane: ControlPlaneObject, target: V
 def _second_hop(
     cluster: ClusterObject, members: Sequence[DeploymentObject], context: CheckContext
 ) -> Iterator[Finding]:
-    """The Cluster's webhook refuses a new version until all members have rolled out the previous one."""
+    """Report the members of a topology that would not roll out the last intermediate version.
+
+    The Cluster's webhook refuses a new version until all members have rolled out the previous one.
+    """
     stop = max(context.intermediate_versions, default=None)
     if stop is None or cluster.topology is None or cluster.topology > stop:
         return
@@ -113,7 +122,10 @@ def _second_hop(
 
 
 def _queued(cluster: ClusterObject, members: Sequence[DeploymentObject], target: Version) -> Iterator[Finding]:
-    """A MachineDeployment counts against the topology's upgrade concurrency until its last old Machine is gone."""
+    """Report the first MachineDeployment that would wait forever behind paused or OnDelete ones.
+
+    A MachineDeployment counts against the topology's upgrade concurrency until its last old Machine is gone.
+    """
     by_name = {(member.kind, member.topology_name): member for member in members if member.kind == "MachineDeployment"}
     unfinished: list[str] = []
     for member in (by_name[key] for key in cluster.workers if key in by_name and key not in cluster.deferred):
@@ -161,7 +173,10 @@ def machine_drains(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _undrained(group: DeploymentObject, cluster: ClusterObject) -> Iterator[Finding]:
-    """See isDeleteNodeAllowed in Cluster API's core/reconcilers/machine."""
+    """Warn if Cluster API would replace the Machines without a drain, or if that cannot be checked.
+
+    See isDeleteNodeAllowed in Cluster API's core/reconcilers/machine.
+    """
     plane = cluster.control_plane
     if plane and plane.unread:
         yield Finding(

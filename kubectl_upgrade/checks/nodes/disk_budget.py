@@ -63,6 +63,7 @@ def _writes(
             # a second copy of the packages, and the archive that is being imported
             yield PACKAGES_FOLDER, "uploads", sizes["packages"] * 2 // 5 + max(images, default=0) // 2
     if isinstance(host.etcd, Etcd) and context.restarts_control_planes:
+        # bytes to MiB, rounded up
         database = -(-host.etcd.db_size >> 20)
         yield BACKUPS_FOLDER, "backups", hops * (database + _BACKUP_MARGIN)
         if not context.same_version:
@@ -93,7 +94,10 @@ def _images_to_store(
 
 
 def _image_sets(node: NodeObject, host: HostFacts, hops: int, context: CheckContext) -> int:
-    """Without a cleanup every version stays, because kubelets delete old images only when the disk is nearly full."""
+    """How many versions' images the node has to store at the same time.
+
+    Without a cleanup every version stays, because kubelets delete old images only when the disk is nearly full.
+    """
     if context.uploads:
         return hops
     if not node.control_plane:
@@ -110,6 +114,7 @@ def _image_sets(node: NodeObject, host: HostFacts, hops: int, context: CheckCont
 def _shortfall(
     node: NodeObject, space: FreeSpace, budget: Mapping[str, int], reserve: int, context: CheckContext
 ) -> Iterator[Finding]:
+    """Report a file system that lacks the space for its `budget`, which maps each purpose to its MiB."""
     writes = {what: mib for what, mib in budget.items() if what != _TRIAL}
     needed = sum(writes.values())
     # the trial deletes its files before anything is installed

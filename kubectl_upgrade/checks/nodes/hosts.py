@@ -67,6 +67,7 @@ def clock_skew(facts: Facts, _: CheckContext) -> Iterator[Finding]:
     certificate that kubeadm has just renewed is not yet valid on the next node. Differences smaller than the round-trip
     time of the probe cannot be measured and are not reported.
     """
+    # `host.asked` has our own times before and after the probe, so the node's offset is between these two differences
     clocks = {
         node.name: (ClockOffset(system.clock - host.asked[1], system.clock - host.asked[0]), node.control_plane)
         for node, host, system in systems(facts)

@@ -107,7 +107,7 @@ def kubelet_state(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _unconverted(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """Workers for which even the first hop is too late."""
+    """Report workers that are so old that even the first hop's kubelet could not read their checkpoints."""
     if context.same_version:
         return
     current = facts.kubeadm_config.kubernetes_version

@@ -83,7 +83,10 @@ def _unsteady(host: HostFacts, *, control_plane: bool) -> tuple[Level, str] | No
 
 
 def _restart_level(kubelet: Kubelet) -> Level:
-    """A kubelet crash-loops until its node joins, so a healthy one with many restarts may just be new."""
+    """How serious a recent restart of the kubelet is.
+
+    A kubelet crash-loops until its node joins, so a healthy one with many restarts may just be new.
+    """
     if kubelet.restarts < _RESTARTS_OF_A_LOOP:
         return Level.INFO
     return Level.WARN if kubelet.healthy else Level.BLOCKER
@@ -246,7 +249,10 @@ def left_out_workers(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _newer(left_out: Sequence[NodeObject], target: Version) -> Iterator[Finding]:
-    """A rollback may exclude workers that are down, but their kubelets must not rejoin newer than the API servers."""
+    """Report the excluded workers whose kubelets are newer than a rollback's target.
+
+    A rollback may exclude workers that are down, but their kubelets must not rejoin newer than the API servers.
+    """
     for node in left_out:
         if node.kubelet.minors_above(target) <= 0:
             continue

@@ -60,7 +60,10 @@ def packages_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _later_patches(facts: Facts, context: CheckContext) -> Iterator[Finding]:
-    """The planner chooses the newest patch of all control planes, so only a named version can be older."""
+    """Warn if the nodes can install a later patch release than the plan's.
+
+    The planner chooses the newest patch of all control planes, so only a named version can be older.
+    """
     offers = {node.name: host.offers for node, host in answering_nodes(facts) if isinstance(host.offers, Offers)}
     if not offers or any(node.name not in offers for node in facts.control_planes):
         return
@@ -202,7 +205,10 @@ def images_offered(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _how_to_provide(config: KubeadmConfig, images: Sequence[str], push: str) -> str:
-    """Some installers use a registry of their own, to which their users cannot push."""
+    """Return the advice `push`, and for an unofficial registry also the advice to choose another one.
+
+    Some installers use a registry of their own, to which their users cannot push.
+    """
     fields = {repository_field(config, image) for image in images if not image.startswith(f"{OFFICIAL_REGISTRY}/")}
     if not fields:
         return push

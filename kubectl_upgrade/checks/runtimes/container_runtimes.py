@@ -60,6 +60,11 @@ def _has_file(node: NodeObject, host: HostFacts) -> bool:
 
 
 def _wrong_socket(node: NodeObject, used: str, first: int) -> Iterator[Finding]:
+    """Report a missing or wrong cri-socket annotation.
+
+    `used` is the kubelet's socket, or empty if that is unknown. `first` is the minor version of the plan's first
+    kubeadm.
+    """
     annotated = node.annotations.get(_ANNOTATION)
     if annotated is None:
         if first <= _NEEDED_UP_TO:
@@ -107,7 +112,10 @@ def container_runtime(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _cri_dockerd(facts: Facts, target: Version, rule: CriDockerdRule, since: Version) -> Iterator[Finding]:
-    """Only an upgrade that turns the feature on, or that locks its gate, changes anything for a node."""
+    """Report the nodes with cri-dockerd on which the upgrade breaks `kubectl exec`.
+
+    Only an upgrade that turns the feature on, or that locks its gate, changes anything for a node.
+    """
     config = facts.kubeadm_config
     is_off = any(given.component == "kube-apiserver" and rule.gate in given.off for given in config.given)
     locking = (
@@ -153,6 +161,7 @@ def runtime_findings(nodes: Sequence[NodeObject], rules: Rules, planned: str) ->
 
 
 def _refusal(runtime: str, rules: Rules) -> tuple[Level, str, str] | None:
+    """The level, message and fix if this minor's kubelet does not start with the runtime; otherwise None."""
     running, refused = containerd_version(runtime), rules.containerd.refused
     if running is None or refused is None or Version.parse(running) >= refused.below:
         return None

@@ -98,12 +98,16 @@ def _gone(place: Place, gate: str, running: Version) -> Iterator[Finding]:
 
 
 def _advice(place: Place, removed: RemovedGate, minor: str, running: Version) -> str:
-    """Never advise removing a gate while the running version would then behave differently."""
+    """Say when the gate can be removed safely.
+
+    Never advise removing a gate while the running version would then behave differently.
+    """
     gone = Version.parse(f"{minor}.0")
     if running.minors_above(gone) >= 0:
         return "remove it there"
     if removed.value is None:
         return f"read in the release notes of v{minor} what replaces the gate, then remove it there"
+    # the gate is set to the opposite of the value that becomes permanent
     if removed.value is (removed.gate in place.given.off):
         return f"v{minor} always behaves as with {removed.setting}: make sure that this suits you, then remove it there"
     last = Version(gone.major, gone.minor - 1, 0)
@@ -117,6 +121,7 @@ def _advice(place: Place, removed: RemovedGate, minor: str, running: Version) ->
 
 
 def _locked(place: Place, gate: str) -> Iterator[Finding]:
+    """Report the gate if it is set to a value that one of the place's minor versions no longer allows."""
     value = gate not in place.given.off
     for rules in place.rules:
         for locked in rules.locked_gates:

@@ -38,7 +38,10 @@ class Place:
     """flags that the plan replaces here"""
 
     def finding(self, what: str, minor: str, source: str, fix: str = "", *, did: str = "removed") -> Finding:
-        """`what`: the setting, such as `flag --x`; `did`: what this minor did to it."""
+        """The finding for a setting here that `minor` no longer accepts.
+
+        `what` names the setting, such as `flag --x`, and `did` says what that minor did to it.
+        """
         component, place = self.given.component, self.given.place
         message = f"{place} gives {component} the {what}, which v{minor} {did}"
         if self.rewritten:
@@ -98,6 +101,7 @@ def is_rewritten_on_node(given: ComponentFlags) -> bool:
 
 
 def _without(given: ComponentFlags, others: Sequence[ComponentFlags]) -> ComponentFlags:
+    """The settings in `given` that none of the `others` has for the same component."""
     for other in others:
         if other.component == given.component:
             given = given.without(other)

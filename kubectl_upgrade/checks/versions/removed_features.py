@@ -47,7 +47,7 @@ def removed_flags(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _removals(place: Place, flag: str) -> Iterator[Finding]:
-    """By the minors that have removed the flag, lowest first."""
+    """Yield a finding for each minor that has removed the flag, lowest first, unless the upgrade cleans it up."""
     for rules in place.rules:
         for removed in rules.removed_flags:
             ours = removed.component == place.given.component and removed.matches(flag)
@@ -98,6 +98,7 @@ def upgrade_notes(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
+    """Whether the cluster has the kubelet setting, operating system or flag that the release note is about."""
     if note.setting:
         return _has_setting(note, facts, context)
     if note.systems:
@@ -111,6 +112,7 @@ def _concerns(note: Note, facts: Facts, context: CheckContext) -> bool:
 
 
 def _has_setting(note: Note, facts: Facts, context: CheckContext) -> bool:
+    """Whether a kubelet will have the note's setting, `name` or `name: value`, without the gate that exempts it."""
     name, _, wanted = note.setting.partition(": ")
     kubelets = (place for place in places_of(facts, context) if place.given.component == "kubelet")
     # None for kubelet-config, which applies to every node

@@ -55,7 +55,11 @@ def _why_another(
     *,
     is_deleted: bool,
 ) -> str:
-    """`on_nodes`: node → the digests that it has under this tag. `homes`: where its replacement may run."""
+    """Why the pod's replacement may run another image; empty if it will not.
+
+    `on_nodes` maps each node to the digests that it has under this tag, `homes` are the nodes on which the replacement
+    may run, and `is_deleted` says that the pod's node is replaced.
+    """
     others = [node for node, digests in on_nodes.items() if node in homes and digests and image.digest not in digests]
     if others and not image.always_pulled:
         return f"the image with that tag differs on {some_of(sorted(others, key=natural_sort_key))}"

@@ -42,7 +42,10 @@ def local_data(facts: Facts, context: CheckContext) -> Iterator[Finding]:
 
 
 def _unread(facts: Facts, context: CheckContext, data: LocalData, drained: Collection[str]) -> Iterator[Finding]:
-    """After a drain, the data is still on its node. After a rollout, it cannot be recovered."""
+    """Report pods and volumes that could not be listed.
+
+    That only warns before a drain, which leaves the data on its node. It blocks a rollout, which deletes the data.
+    """
     if context.replaced:
         for unread in (facts.pods, facts.volumes):
             if isinstance(unread, Unknown):

@@ -15,7 +15,10 @@ from kubectl_upgrade.world import Cluster, Json
 async def read_boot_webhooks(
     reader: WebhookReader, webhooks: Iterable[Webhook], daemons: Sequence[NetworkDaemon]
 ) -> tuple[BootWebhook, ...]:
-    """Only those behind a Service with endpoints: a URL or an ExternalName is called over the node's own network."""
+    """Return the webhooks that intercept a request which one of the `daemons` needs after a boot.
+
+    Only those behind a Service with endpoints count: a URL or an ExternalName is called over the node's own network.
+    """
     boot_webhooks = []
     routes: dict[str, Route] = {}
     for webhook in (candidate for candidate in webhooks if candidate.service):
@@ -45,6 +48,7 @@ async def read_boot_webhooks(
 
 
 async def _need(reader: WebhookReader, webhook: Webhook, daemon: NetworkDaemon) -> BootNeed | None:
+    """The request of this DaemonSet that the webhook may intercept after a boot; None if there is none."""
     # a TokenRequest has no labels
     if webhook.has_rule_for(rules.TOKEN) and webhook.selects({}):
         selected = await reader.selects_namespace(webhook, daemon.namespace)
@@ -58,6 +62,7 @@ async def _need(reader: WebhookReader, webhook: Webhook, daemon: NetworkDaemon) 
 
 
 async def _only_node(reader: WebhookReader, pods: Sequence[Json]) -> str:
+    """The name of the only node on which these pods run or could run; empty if there are several, or it is unknown."""
     nodes = await reader.nodes()
     if isinstance(nodes, Unknown):
         return ""
@@ -72,9 +77,11 @@ async def _read_routes(cluster: Cluster) -> dict[str, Route]:
 
 
 def _route(api_server: Json) -> Route:
+    """How this API server connects to the Service of a webhook, according to its flags."""
     containers = api_server["spec"]["containers"]
     words = (word for container in containers for key in ("command", "args") for word in container.get(key) or ())
     flags = {name: value.lower() for name, _, value in (word.partition("=") for word in words)}
     if "--egress-selector-config-file" in flags:
         return Route.EGRESS_SELECTOR
+    # a boolean flag without a value is true
     return Route.ENDPOINTS if flags.get("--enable-aggregator-routing") in {"", "1", "t", "true"} else Route.CLUSTER_IP

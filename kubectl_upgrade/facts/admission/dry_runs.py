@@ -34,6 +34,7 @@ _SETTINGS = (
 # like kubeadm's health check (phases/upgrade/health.go), but with a name that shows that it is only a test
 _HEALTH_CHECK = "upgrade-health-check-rehearsal"
 _ENFORCED = "pod-security.kubernetes.io/enforce"
+# HTTP statuses; 0 means that no response arrived
 _NO_ANSWER = frozenset({0, 504})
 
 _FAILED_CALL = re.compile(r'failed calling (?P<by>webhook "(?P<name>[^"]+)")')
@@ -91,7 +92,10 @@ async def read_admission(
 
 
 def pod_security_level(kube_system: Json, static_pods: Iterable[StaticPod]) -> str:
-    """The namespace's label decides. Without one, an API server's AdmissionConfiguration may set a default."""
+    """The Pod Security level that is enforced in kube-system, or `unknown`.
+
+    The namespace's label decides. Without one, an API server's AdmissionConfiguration may set a default.
+    """
     default = "unknown" if any(pod.has_admission_configuration for pod in static_pods) else "privileged"
     return str((kube_system["metadata"].get("labels") or {}).get(_ENFORCED, default))
 
@@ -203,7 +207,7 @@ def _requests(repository: str, node: str) -> tuple[_Request, ...]:
 
 
 def _node(name: str) -> _Request:
-    """Marks and cordons a Node, as this tool does; kubeadm only annotates it."""
+    """A request that labels and cordons a Node, as this tool does; kubeadm only annotates it."""
     metadata = {"labels": {RUN_LABEL: "rehearsal"}, "annotations": {CORDON_ANNOTATION: "rehearsal"}}
     return _Request(
         DryRun(act=f"label, annotate and cordon Node {name}", right="patch nodes", namespaced=False),

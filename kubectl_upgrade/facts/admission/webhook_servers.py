@@ -27,7 +27,7 @@ _TO_EVICT = (rules.EVICTION, rules.POD_STATUS)
 
 
 async def read_served_webhooks(reader: WebhookReader, webhooks: Iterable[Webhook]) -> tuple[ServedWebhook, ...]:
-    """Those that concern drains, and that only have pods which drains evict."""
+    """Return the webhooks that drains depend on, and that are served only by pods which drains evict."""
     served = [await reader.served(webhook) for webhook in webhooks if webhook.service and webhook.concerns_drains]
     return tuple(filter(None, served))
 
@@ -42,7 +42,7 @@ class Servers(NamedTuple):
 
 @dataclass(slots=True)
 class WebhookReader:
-    """Reads each object once, because the webhooks of a policy engine share a Service."""
+    """Reads what serves webhooks. It caches each object, because the webhooks of a policy engine share a Service."""
 
     cluster: Cluster
     _servers: dict[str, Maybe[Servers]] = field(default_factory=dict)
@@ -50,7 +50,7 @@ class WebhookReader:
     _nodes: Maybe[Sequence[NodeObject]] | None = None
 
     async def served(self, webhook: Webhook) -> ServedWebhook | None:
-        """None if no drain can take the webhook down, or if none depends on it."""
+        """Describe the webhook's pods and what it intercepts. None if no drain can take it down, or depends on it."""
         servers = await self.servers(webhook)
         if isinstance(servers, Unknown):
             return ServedWebhook(name=webhook.name, service=webhook.service, pods=servers, intercepts={})
@@ -108,6 +108,7 @@ class WebhookReader:
     async def _intercepts(
         self, webhook: Webhook, pods: Sequence[Json], nodes: Sequence[NodeObject]
     ) -> dict[Need, bool]:
+        """Map each need of a drain that the webhook intercepts to True, or to False if it only may intercept it."""
         own, labels = pods[0]["metadata"]["namespace"], labels_of(pods[0])
         evicted = await self._other_namespaces(webhook, pods)
         # Evictions and Bindings have no labels, and neither have the Leases of this tool and of leader elections
@@ -145,7 +146,10 @@ class WebhookReader:
         return () if isinstance(namespaces, Unknown) else sorted(set(namespaces))
 
     async def selects_namespace(self, webhook: Webhook, name: str) -> bool | None:
-        """None if that depends on labels that cannot be read. No namespaceSelector excludes a cluster-scoped object."""
+        """Whether the webhook's namespaceSelector matches; None if that depends on labels that cannot be read.
+
+        An empty `name` stands for a cluster-scoped object, which no namespaceSelector excludes.
+        """
         if not name:
             return True
         raw = webhook.raw.get("namespaceSelector") or {}

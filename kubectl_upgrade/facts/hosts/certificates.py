@@ -21,6 +21,7 @@ def certificates(lines: Lines) -> Certificates:
 
 
 def _certificate(line: str) -> Certificate:
+    """Parse `NAME CA BASE64`, where CA is `-` if none is named, and BASE64 is the certificate in DER form."""
     name, authority, text = line.split(" ")
     der = b64decode(text, validate=True)
     begins, ends = validity(der)
@@ -34,6 +35,7 @@ def _certificate(line: str) -> Certificate:
 
 
 def _authority(line: str) -> CertificateAuthority:
+    """Parse `NAME yes|no BASE64`. The second word says whether the node has the CA's key."""
     name, key, text = line.split(" ")
     if key not in {"yes", "no"}:
         raise ParseError(f"the key of {name} is {key!r}, neither yes nor no")
@@ -72,6 +74,7 @@ def common_name(der: bytes) -> str:
 
 def host_names(der: bytes) -> tuple[str, ...]:
     """Host names and addresses for which a certificate in DER form is valid."""
+    # the fields of tbsCertificate, which is the first element in the outer SEQUENCE
     parts = _elements(_elements(_elements(der)[0][1])[0][1])
     extensions = [
         extension for tag, part in parts if tag == _EXTENSIONS for _, extension in _elements(_elements(part)[0][1])
@@ -90,7 +93,7 @@ def host_names(der: bytes) -> tuple[str, ...]:
 
 
 def _fields(der: bytes) -> tuple[bytes, bytes]:
-    """Validity and subject."""
+    """The contents of a DER certificate's fields `validity` and `subject`."""
     fields = _elements(_elements(_elements(der)[0][1])[0][1])
     # version, which may be left out; serial number, signature algorithm, issuer; then the validity
     place = 4 if fields[0][0] == _CONSTRUCTED_0 else 3
@@ -98,7 +101,7 @@ def _fields(der: bytes) -> tuple[bytes, bytes]:
 
 
 def _elements(der: bytes) -> list[tuple[int, bytes]]:
-    """Tag and content of each."""
+    """Split consecutive DER elements, each a tag, a length and a content, into pairs of tag and content."""
     elements = []
     at = 0
     while at < len(der):

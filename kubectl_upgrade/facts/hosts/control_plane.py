@@ -138,6 +138,7 @@ def deprecated_apis(lines: Lines) -> ApiUse:
 
 
 def _api(series: str) -> DeprecatedApi:
+    """Parse the labels of a metric, such as `group="apps",removed_release="1.16",resource="deployments",…`."""
     labels = dict(_LABEL.findall(series))
     return DeprecatedApi(
         group=labels["group"],
@@ -153,7 +154,10 @@ def _requested(series: str) -> DeprecatedApi:
 
 
 def _resource(series: str) -> str:
-    """`resource="workloads.scheduling.k8s.io"`, and since 1.34 `group="scheduling.k8s.io",resource="workloads"` too."""
+    """Return `resource.group` from the labels of a metric.
+
+    They are `resource="workloads.scheduling.k8s.io"`, or since 1.34 `group="scheduling.k8s.io",resource="workloads"`.
+    """
     labels = dict(_LABEL.findall(series))
     return ".".join(part for part in (labels["resource"], labels.get("group", "")) if part)
 
@@ -179,6 +183,7 @@ def static_pods(lines: Lines) -> tuple[Json, ...]:
     """The static pods that kubelets report, in the form of mirror pods."""
     pods = []
     for line in lines.all("static-pod"):
+        # `NODE NAMESPACE NAME JSON`. The JSON is the pod's status, and any text after it is ignored
         node, namespace, name, text = line.split(" ", 3)
         status, _ = json.JSONDecoder().raw_decode(text)
         metadata = {"namespace": namespace, "name": name, "uid": name, "annotations": {MIRROR: ""}}

@@ -20,6 +20,7 @@ def flags(lines: Lines) -> tuple[ComponentFlags, ...]:
     """The flags and feature gates of a node's kubelet and static pods, and the file that each comes from."""
     words: dict[str, list[tuple[str, str]]] = {}
     for line in lines.all("kubelet-flag"):
+        # `NAME VALUE FILE`, where `-` stands for an empty value
         name, value, place = line.split(" ", 2)
         words.setdefault(place, []).append((name, "" if value == "-" else value))
     if not words:
@@ -32,7 +33,10 @@ def flags(lines: Lines) -> tuple[ComponentFlags, ...]:
 
 
 def _kubelet_gates(lines: Lines) -> Iterator[ComponentFlags]:
-    """kubeadm's patches count only if the kubelet reads the file that they apply to."""
+    """Yield the feature gates in each of the kubelet's configuration files, drop-ins and patches.
+
+    kubeadm's patches count only if the kubelet reads the file that they apply to.
+    """
     sources = [(file, file.mapping()) for kind in ("config", "drop-in") for file in files(lines, kind)]
     if lines.yes("from-kubeadm"):
         sources.extend(kubelet_patches(lines))
@@ -46,6 +50,7 @@ def _kubelet_gates(lines: Lines) -> Iterator[ComponentFlags]:
 
 
 def _static_pods(lines: Lines) -> Iterator[ComponentFlags]:
+    """Yield the flags in each control plane component's manifest, and in each of its patches."""
     manifests = {file.path.rpartition("/")[2]: file for file in files(lines, "manifest")}
     empty = lines.all("empty-directory")
     for component in ("etcd", *CONTROL_PLANE_COMPONENTS):

@@ -1,4 +1,8 @@
-"""Parses the facts `health` and `container-log`."""
+"""Parses the facts `health` and `container-log`.
+
+A *link* is one component in the chain on which a node depends, such as `kubelet` or `etcd`. The lines about a link
+begin with a key and its name: `down LINK STATE DETAIL`, or `log LINK TIME TEXT`.
+"""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -37,6 +41,7 @@ def container_log(lines: Lines) -> tuple[LogLine, ...]:
 
 
 def _about(lines: Lines, key: str, link: Link) -> tuple[str, ...]:
+    """The rest of each line that begins with this key and this link."""
     return tuple(line.partition(" ")[2][:_LONGEST_LINE] for line in lines.all(key) if line.startswith(f"{link} "))
 
 
@@ -57,6 +62,7 @@ def _failure(lines: Lines, link: Link, now: int) -> Failure:
 
 
 def _log(lines: tuple[str, ...], now: int) -> Iterator[LogLine]:
+    """Parse lines of `TIME TEXT`, where TIME is in ISO 8601 or in seconds since 1970. Other lines are skipped."""
     for line in lines:
         time, _, text = line.partition(" ")
         # a power failure can leave part of a line in a log

@@ -25,8 +25,11 @@ def kubeadm_objects(lines: Lines) -> tuple[Difference, ...]:
 
     For an absent Service, `later` is the address that it would get if another Service has that address.
     """
+    # `managed RESOURCE/NAME {"managedFields": […],`: the JSON lacks its closing brace, and may lack the field
     managed = dict(line.split(" ", 1) for line in lines.all("managed"))
     managers = {name: json.loads(f"{text.rstrip(',')}}}").get("managedFields", ()) for name, text in managed.items()}
+    # A line `lost SETTING PATH VALUE` has a current value, and a line `back …` has one that kubeadm would write. Tabs
+    # separate the keys of PATH and the VALUE, which is JSON. `changes` has both lists of values for each setting.
     changes: dict[str, tuple[list[str], list[str]]] = {}
     keys: dict[str, list[str]] = {}
     for side, word in enumerate(("lost", "back")):
@@ -81,7 +84,11 @@ def _last_manager(path: list[str], managers: list[Json]) -> str:
 
 
 def _sets(fields: Any, path: list[str]) -> bool:
-    """Does fieldsV1 have this path? An entry of a list, `[]`, counts for the whole list."""
+    """Whether a field manager's `fieldsV1` contains this path.
+
+    In the path, `[NAME]` is the list entry with that name, and `[]` is an entry without one, which counts for the whole
+    list.
+    """
     if not fields:
         return False
     for key in path:

@@ -37,6 +37,8 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
     """The configuration of a node's kubelet, field by field."""
     here, changed = _configuration(lines.one("config")), float(lines.one("changed"))
     unknown = " ".join(lines.all("unknown"))
+    # The keys hold files in base64: `config` is kubeadm's config.yaml on the node, `rendered` is what kubeadm would
+    # write there, and `instead` is present if the kubelet reads another file.
     if lines.all("instead"):
         unread = () if unknown else _unread(here, _configuration(lines.one("instead")), lines.one("rendered"))
         return KubeletSettings(differences=(), unread=unread, runtime=lines.one("runtime"))
@@ -53,6 +55,7 @@ def kubelet_settings(lines: Lines) -> KubeletSettings:
 
 
 def _patched(lines: Lines) -> tuple[str, ...]:
+    """The names of the settings that kubeadm's patches on this node set, such as `kubelet/maxPods`."""
     try:
         return tuple(sorted({f"kubelet/{name}" for _, patch in kubelet_patches(lines) for name in patch}))
     except UnreadableError:  # the fact kubelet-config reports it, and manual edits must still be kept
@@ -82,6 +85,7 @@ def _differences(here: Mapping[str, str], there: Mapping[str, str], by: str) -> 
 
 
 def _shown(value: str | None) -> str | None:
+    """The value for display: None if it is not set, and empty if it may be a secret."""
     if value is None:
         return None
     return value.strip('"') if _SHOWN.fullmatch(value) else ""

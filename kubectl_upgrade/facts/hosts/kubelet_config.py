@@ -25,6 +25,7 @@ def kubelet_config(lines: Lines) -> KubeletConfig:
     overrides = _settings((file, file.mapping()) for file in files(lines, "drop-in"))
     hostname = ""
     for line in lines.all("kubelet-flag"):
+        # `NAME VALUE FILE`, where `-` stands for an empty value
         name, value, source = line.split(" ", 2)
         if name == "hostname-override":
             hostname = "" if value == "-" else value

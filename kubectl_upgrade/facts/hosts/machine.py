@@ -102,6 +102,7 @@ def _clock(text: str) -> float:
 
 
 def _free_space(line: str, evictions: tuple[str, ...]) -> FreeSpace:
+    """Parse `DIRECTORY FREE MOUNT`, and the matching `DIRECTORY THRESHOLD UNUSED_IMAGES COLLECTION`, all in KiB."""
     folder, kib, mount = line.split(" ", 2)
     eviction = next((eviction for eviction in evictions if eviction.startswith(f"{folder} ")), "- 0 0 0")
     _, threshold, unused, collection = eviction.split(" ")

@@ -26,6 +26,8 @@ def manifests(lines: Lines) -> ManifestFiles:
         raise UnreadableError(
             "the files in /etc/kubernetes/manifests are too large: move out those that are not pod manifests"
         )
+    # The lines `hash NAME HASH` name the control plane components, and `patches`. The components' own files are popped
+    # from `others` below, which leaves the files that kubeadm does not manage.
     hashes = dict(line.split(" ") for line in lines.all("hash"))
     others = {file.path.rpartition("/")[2]: file for file in files(lines, "manifest")}
     refers = {name: field for name, file in others.items() if (field := next(_references(_part(file, "spec")), ""))}

@@ -11,13 +11,17 @@ from hashlib import sha1
 from kubectl_upgrade.model.host.repository_key import SigningKey
 from kubectl_upgrade.text.parse_errors import ParseError
 
+# packet tags
 _SIGNATURE, _PRIMARY_KEY, _SUBKEY = 2, 6, 14
+# types of signature subpackets
 _CREATED, _KEY_LIFETIME, _ISSUER, _KEY_FLAGS, _ISSUER_FINGERPRINT = 2, 9, 16, 27, 33
 # signature types that may carry a key's lifetime: certifications, subkey binding, direct-key signature
 _SELF_SIGNATURES = {0x10, 0x11, 0x12, 0x13, 0x18, 0x1F}
 _SIGNS_DATA = 0x02
 _VERSION = b"\x04"
+# the lowest first byte of a packet header in each format
 _OLD_HEADER, _NEW_HEADER = 0x80, 0xC0
+# the lowest first byte of a length that takes this many bytes
 _TWO_BYTES, _FIVE_BYTES = 192, 255
 _ARMORED = re.compile(rb"(?m)^-----BEGIN PGP (?:PUBLIC KEY BLOCK|SIGNATURE)-----\s+(?:\w+: .*\n)*([A-Za-z0-9+/\s]+)")
 
@@ -32,6 +36,7 @@ def dearmored(file: bytes) -> bytes:
 
 def signing_keys(keyring: bytes, signature: bytes | None = None) -> tuple[SigningKey, ...]:
     """A keyring's primary keys, or only those that `signature` names. ValueError or IndexError if it is malformed."""
+    # each certificate is a primary key followed by its subkeys, and a signature belongs to the key before it
     certificates: list[list[_SignedKey]] = []
     for tag, body in _packets(keyring):
         if tag == _PRIMARY_KEY:
@@ -51,7 +56,10 @@ def _fingerprint(key: _SignedKey) -> bytes:
 
 
 def _signing_key(primary: _SignedKey, subkeys: Sequence[_SignedKey]) -> SigningKey:
-    """A key with signing subkeys is usable until the last of them expires."""
+    """The fingerprint and expiry date of a primary key.
+
+    A key with signing subkeys is usable until the last of them expires.
+    """
     digest = _fingerprint(primary)
     expiries = [_expiry(primary, digest)]
     signing = [_expiry(key, digest) for key in subkeys if _flags(key, digest) & _SIGNS_DATA]
@@ -61,7 +69,7 @@ def _signing_key(primary: _SignedKey, subkeys: Sequence[_SignedKey]) -> SigningK
 
 
 def _expiry(key: _SignedKey, fingerprint: bytes) -> int:
-    """Seconds since 1970; 0 for never."""
+    """When the key expires, in seconds since 1970; 0 for never. Bytes 1 to 4 of its packet say when it was created."""
     lifetime = int.from_bytes(_self_signature(key, fingerprint).get(_KEY_LIFETIME, b"")[:4])
     return lifetime and int.from_bytes(key[0][1:5]) + lifetime
 

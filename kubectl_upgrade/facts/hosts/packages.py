@@ -92,7 +92,7 @@ def _minor(text: str) -> str:
 
 
 def _keys(encoded: Sequence[str]) -> tuple[SigningKey, ...]:
-    """Empty for what is not a keyring, such as a mirror's error page."""
+    """The keys in a base64-encoded keyring. Empty for anything else, such as a mirror's error page."""
     with suppress(ValueError, IndexError):
         return signing_keys(b64decode("".join(encoded)))
     return ()

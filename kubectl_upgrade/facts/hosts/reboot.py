@@ -56,7 +56,10 @@ def _is_gone(unit: dict[str, str]) -> bool:
 
 
 def _is_wanted(unit: dict[str, str]) -> bool:
-    """Mounts do not count: those of pods require the mount above them, but are gone after a boot."""
+    """Whether another unit pulls this one in.
+
+    Mounts do not count: those of pods require the mount above them, but are gone after a boot.
+    """
     others = " ".join(unit.get(name, "") for name in ("WantedBy", "RequiredBy", "TriggeredBy")).split()
     return any(not other.endswith(".mount") for other in others)
 
@@ -67,7 +70,10 @@ def _is_off(unit: dict[str, str]) -> bool:
 
 
 def _lost_mounts(lines: Lines, units: dict[str, dict[str, str]]) -> Iterator[str]:
-    """The next boot reads /etc/fstab as it is now, which systemd may not have reloaded yet."""
+    """Yield the mount points that the next boot would not mount.
+
+    The next boot reads /etc/fstab as it is now, which systemd may not have reloaded yet.
+    """
     for entry, mount in (line.split(" ", 1) for line in lines.all("mount")):
         unit = next((unit for unit in units.values() if unit.get("Where") == mount), {})
         has_own_unit = unit.get("SourcePath") not in {"/etc/fstab", "/proc/self/mountinfo"}

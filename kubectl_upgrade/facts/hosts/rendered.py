@@ -90,6 +90,7 @@ def _texts(lines: Lines, key: str) -> dict[str, str]:
 
 
 def _differences(manifest: Parts, rendered: Parts, component: str) -> Iterator[Difference]:
+    """Yield the settings in which the node's manifest differs from the rendered one, with secret values hidden."""
     may_reveal = _is_plain(manifest) and _is_plain(rendered) and manifest.get("command") == rendered.get("command")
     for what in sorted(manifest.keys() | rendered.keys()):
         here, there = manifest.get(what), rendered.get(what)
@@ -165,6 +166,7 @@ def manifest_parts(text: str, component: str) -> Parts:
 
 
 def _pod(pod: dict[str, Any], component: str) -> Iterator[tuple[str, str]]:
+    """Yield the name and value of each setting, such as `--v` or `volume audit`. This removes keys from `pod`."""
     spec = pod.pop("spec")
     metadata = pod.pop("metadata", None) or {}
     for kind in ("annotation", "label"):
@@ -181,6 +183,7 @@ def _pod(pod: dict[str, Any], component: str) -> Iterator[tuple[str, str]]:
 
 
 def _container(container: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield the name and value of each setting of the component's container. This removes keys from `container`."""
     words = [str(word) for field in _WORDS for word in container.pop(field, None) or ()]
     yield from _flags(words)
     for field in ("env", "ports"):

@@ -36,6 +36,7 @@ def run(lines: Lines) -> RunRecord:
     units = tuple(_unit(line) for line in lines.all("unit"))
     if not lines.all("fence"):
         return RunRecord(run="", epoch=0, owner="", units=units)
+    # The fence, `RUN_ID EPOCH OWNER`, says which run may change the node. That of `prepare` counts as none.
     holder, epoch, owner = lines.one("fence").split(" ")
     if not _RUN.fullmatch(holder):
         raise ParseError(f"the fence has the invalid run id {holder!r}")
@@ -59,6 +60,7 @@ def _pair(line: str) -> tuple[str, str]:
 
 
 def _unit(line: str) -> UnitRecord:
+    """Parse `UNIT STATE EXIT_CODE STARTED ACTION...`. The exit code is only read in the state `exited`."""
     unit, state, code, started, *action = line.split(" ")
     match state:
         case "running" | "interrupted":

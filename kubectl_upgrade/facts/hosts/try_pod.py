@@ -14,7 +14,10 @@ _NETWORK_ERRORS = {"service": "cannot reach the Service kubernetes", "dns": "can
 
 @parser
 def pod_test(lines: Lines) -> PodTest:
-    """The image and the namespace become part of a manifest, so they must match an allow-list."""
+    """Parse the test pod's image, and its results before the node was changed, if it could run then.
+
+    The image and the namespace become part of a manifest, so they must match an allow-list.
+    """
     image = lines.one("image")
     if not _IMAGE.fullmatch(image):
         raise ParseError("invalid image name")

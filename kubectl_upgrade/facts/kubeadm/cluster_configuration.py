@@ -108,6 +108,7 @@ def _certificate_names(configuration: dict[str, Any]) -> Iterator[str]:
 
 
 def _emulated(sections: _Sections) -> dict[str, str]:
+    """Component → the minor version that its extraArgs make it emulate."""
     versions = {
         component: emulated_line(value)
         for component, section in sections.items()
@@ -118,6 +119,7 @@ def _emulated(sections: _Sections) -> dict[str, str]:
 
 
 def _needed_paths(sections: _Sections, etcd: dict[str, Any]) -> Iterator[str]:
+    """Yield the paths that must exist on a control plane: an external etcd's certificates, and extraVolumes."""
     for key in ("caFile", "certFile", "keyFile"):
         if _text(etcd, key):
             yield _text(etcd, key)
@@ -152,7 +154,10 @@ def _extra_parts(sections: _Sections) -> dict[str, tuple[str, ...]]:
 
 
 def _arguments(section: dict[str, Any]) -> list[tuple[str, str]]:
-    """kubeadm.k8s.io/v1beta3 has a mapping, v1beta4 a list of names and values, where a name may come again."""
+    """The name and value of each of a section's extraArgs.
+
+    kubeadm.k8s.io/v1beta3 has a mapping, v1beta4 a list of names and values, where a name may come again.
+    """
     arguments = section.get("extraArgs") or {}
     if isinstance(arguments, dict):
         return [(str(name), str(value)) for name, value in arguments.items()]

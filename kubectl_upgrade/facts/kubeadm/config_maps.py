@@ -106,6 +106,7 @@ def settings_of(name: str, config_map: Json) -> Maybe[Settings]:
                 settings.pop(_HTTP_ENDPOINTS, None)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         return Unknown(f"could not parse {_described(name)}: {parse_failure(error)}")
+    # `(?!)` below never matches, so a setting without a default is always kept
     defaults = _DEFAULTS.get(name, {})
     return {
         place: value
@@ -144,7 +145,7 @@ def _without_ours(settings: dict[str, str], config_map: Json) -> dict[str, str]:
 
 
 def _joined(settings: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """An argument may come more than once."""
+    """Map each place to its value. If a place is repeated, as an argument may be, its values are joined with `and`."""
     joined: dict[str, str] = {}
     for place, value in settings:
         joined[place] = f"{joined[place]} and {value}" if place in joined else value

@@ -72,7 +72,10 @@ def without_feature_gates(text: str, component: str, gates: Collection[str]) -> 
 
 
 def _drop_from_arguments(arguments: Any, gates: Collection[str]) -> None:
-    """kubeadm.k8s.io/v1beta3 has a mapping, and v1beta4 a list in which a name may be repeated."""
+    """Remove the gates from each feature-gates argument in place, and remove an argument that becomes empty.
+
+    kubeadm.k8s.io/v1beta3 has a mapping, and v1beta4 a list in which a name may be repeated.
+    """
     if isinstance(arguments, dict):
         slots = [(name, name, arguments, name) for name in arguments]
     else:

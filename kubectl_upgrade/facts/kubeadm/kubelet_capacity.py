@@ -65,10 +65,11 @@ def _is_higher(before: str, after: str) -> bool:
 
 
 def _limit_is_lower(before: int | None, after: int | None) -> bool:
-    """For limits that are off when they are missing or negative."""
+    """Whether a limit is new or lower than before. A limit that is missing or negative is off."""
     return after is not None and after > 0 and (before is None or before < 0 or after < before)
 
 
+# field → a function that takes its old and its new value, and says whether the change can cost a node pods
 _SHRINKS: Mapping[str, Callable[[Any, Any], bool]] = {
     **dict.fromkeys(("kubeReserved", "systemReserved", "evictionHard", "evictionSoft"), _any_higher),
     **dict.fromkeys(("podsPerCore", "podPidsLimit"), _limit_is_lower),

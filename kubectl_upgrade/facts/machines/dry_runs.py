@@ -50,6 +50,7 @@ async def with_dry_runs(cluster: Cluster, facts: Facts, way: Sequence[Version]) 
 async def _dry_run(
     cluster: Cluster, target: DeploymentObject | ClusterObject, version: Version, running: Version
 ) -> RefusedPatch | None:
+    """Send the patch that sets `version` as a dry run. None if it is accepted, or if the object is gone."""
     kind = "Cluster" if isinstance(target, ClusterObject) else target.kind
     path = f"/apis/{target.api}/namespaces/{target.namespace}/{kind.lower()}s/{target.name}"
     try:
@@ -65,6 +66,7 @@ async def _dry_run(
 
 
 def _outcome(error: ApiError, *, is_ahead: bool) -> Literal["refused", "too-early", "untested"]:
+    """Classify a failed dry run. `too-early` means that a policy seems to wait for the control plane's upgrade."""
     outcome, by = outcome_of(error)
     if error.starting or outcome not in {"denied", "broken"}:
         return "untested"

@@ -32,6 +32,8 @@ def objects_of_cluster(objects: MachineObjects, nodes: Sequence[NodeObject]) -> 
     by_name = {node.name: node for node in nodes}
     by_mark = {node.labels[_OWNED_BY]: node for node in nodes if _OWNED_BY in node.labels}
     owners = {node.name: owner for node in nodes if (owner := _owner_from_node(node))}
+    # `proved` and `refuted` are keyed by the namespace and name of a Cluster, and `current` has the Ready nodes whose
+    # Machines were created from the current template.
     proved: set[tuple[str, str]] = set()
     current: set[str] = set()
     refuted: dict[tuple[str, str], str] = {}
@@ -85,7 +87,7 @@ def objects_of_cluster(objects: MachineObjects, nodes: Sequence[NodeObject]) -> 
 
 
 def _is_of(machine: MachineObject, node: NodeObject) -> bool:
-    """A name alone proves nothing: each cluster may have a `worker-1`."""
+    """Whether the Machine is that of this Node. A name alone proves nothing: each cluster may have a `worker-1`."""
     return any(_proofs(machine, node))
 
 

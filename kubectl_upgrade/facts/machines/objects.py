@@ -109,7 +109,10 @@ def _control_plane(reference: Json | None) -> ControlPlaneObject | None:
 
 
 def _deferred(workers: Json) -> Iterator[tuple[tuple[str, str], str]]:
-    """A hold also applies to all later entries of its list (exp/topology/desiredstate in Cluster API)."""
+    """Yield the kind and name of each worker group whose upgrade a topology defers, with the annotation that does so.
+
+    A hold also applies to all later entries of its list (exp/topology/desiredstate in Cluster API).
+    """
     for kind, key in _WORKERS.items():
         hold = ""
         for worker in workers.get(key) or ():
@@ -254,7 +257,7 @@ def owner_text(owner: Json | None) -> str:
 
 
 def rollout(raw: Json) -> Rollout:
-    """Reads `upToDateReplicas` in v1beta2 and `updatedReplicas` in the others; missing counts are 0."""
+    """The replica counts of a rollout; missing ones are 0. v1beta2 calls `updatedReplicas` `upToDateReplicas`."""
     status = raw.get("status") or {}
     wanted = (raw.get("spec") or {}).get("replicas")
     updated = status.get("upToDateReplicas", status.get("updatedReplicas"))

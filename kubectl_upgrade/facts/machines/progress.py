@@ -149,7 +149,7 @@ def _owns_machine(deployment: Json, machine: Json, sets: Mapping[str, Json]) -> 
 
 
 async def _list(cluster: Cluster, api: str, namespace: str, resource: str) -> list[Json]:
-    """Empty without the permission, which the checks report. Any other error must not look like an empty list."""
+    """List a resource. The result is empty without the permission, which the checks report; other errors are raised."""
     try:
         return await cluster.list(f"/apis/{api}/namespaces/{namespace}/{resource}")
     except ApiError as error:

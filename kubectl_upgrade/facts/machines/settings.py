@@ -75,7 +75,10 @@ async def _control_plane(cluster: Cluster, owner: ClusterObject) -> ControlPlane
 
 
 async def _get(cluster: Cluster, namespace: str, named: ControlPlaneObject) -> Json | None:
-    """The reference has only a group and a kind, so discovery has to supply the rest of the path."""
+    """Get the object that a controlPlaneRef names; None if no API serves its kind.
+
+    The reference has only a group and a kind, so discovery has to supply the rest of the path.
+    """
     groups = (await cluster.get("/apis"))["groups"]
     for version in (
         served["version"] for group in groups if group["name"] == named.group for served in group["versions"]

@@ -68,7 +68,7 @@ async def read_troubles(cluster: Cluster, group: Group) -> list[Trouble]:
 
 
 async def rollout_trouble(cluster: Cluster, group: Group) -> str:
-    """Indented lines, starting with the most likely causes; never empty."""
+    """Describe what delays the rollout in indented lines, with the most likely causes first. It is never empty."""
     lines = [
         str(problem)
         for problem in sorted(await read_troubles(cluster, group), key=lambda problem: problem.warn_after is None)
@@ -85,7 +85,7 @@ def _status(kind: str, raw: Json, text: str) -> Trouble:
 
 
 async def _not_ready(cluster: Cluster, name: str) -> Trouble:
-    """machine-controller does not copy this to the Machine."""
+    """Read why a Node is not Ready, which machine-controller does not copy to the Machine."""
     raw = await if_there(cluster.get(f"/api/v1/nodes/{name}"), "get nodes")
     condition = _conditions(raw).get("Ready") if isinstance(raw, dict) else None
     text = _one_line(_describe_condition(condition)) if condition else "it is not Ready"
@@ -93,7 +93,9 @@ async def _not_ready(cluster: Cluster, name: str) -> Trouble:
 
 
 async def _events(cluster: Cluster, group: Group, objects: Sequence[tuple[str, Json]]) -> list[Trouble]:
-    """The newest warning of each object. machine-controller and operating-system-manager report most errors so."""
+    """The newest Warning event of each object. machine-controller and operating-system-manager report most errors
+    there.
+    """
     path = f"/api/v1/namespaces/{group.namespace}/events"
     events = await if_there(cluster.list(path, fields="type=Warning"), "list events")
     if isinstance(events, Unknown):

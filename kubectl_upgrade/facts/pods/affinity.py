@@ -1,4 +1,4 @@
-"""Finds the pods that a required pod affinity selects."""
+"""Finds the *partners* of a pod: the pods that its required pod affinity selects."""
 
 from dataclasses import dataclass, field, replace
 

@@ -29,7 +29,10 @@ async def read_controllers(cluster: Cluster, kinds: Collection[str]) -> Controll
 
 
 async def read_controller(cluster: Cluster, kind: str, namespace: str, name: str) -> Controllers:
-    """One Job or runner. An unknown runner is evicted, so any error other than a missing permission is raised."""
+    """Read the current state of one Job or GitHub runner.
+
+    A runner whose state is unknown is evicted, so any error other than a missing permission is raised.
+    """
     if kind == JOB:
         return Controllers(jobs=await _read_jobs(cluster, namespace, name))
     try:
@@ -69,7 +72,10 @@ async def _read_stateful_sets(cluster: Cluster) -> Maybe[Mapping[str, StatefulSe
 
 
 def _job(raw: Json) -> tuple[str, Job] | None:
-    """Follows pkg/controller/job: a deleted pod counts as failed, unless the podFailurePolicy says otherwise."""
+    """The name of a Job and how many evictions it survives; None if it has completed.
+
+    Follows pkg/controller/job: a deleted pod counts as failed, unless the podFailurePolicy says otherwise.
+    """
     spec, status = raw["spec"], raw.get("status") or {}
     if status.get("completionTime"):
         return None

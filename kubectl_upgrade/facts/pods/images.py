@@ -52,7 +52,7 @@ async def _read_uses(cluster: Cluster, path: str) -> set[_Use]:
 
 
 async def _nodes_by_image(cluster: Cluster, uses: Iterable[_Use]) -> defaultdict[str, set[str]]:
-    """By the image's short name."""
+    """Map each image's short name to the nodes that list the image or run it."""
     nodes = defaultdict[str, set[str]](set)
     # by default, a Node lists only its 50 largest images
     for use in uses:
@@ -108,5 +108,5 @@ def _listed(node: Json) -> tuple[str, list[str]]:
 
 
 def _short_name(image: str) -> str:
-    """Without the parts that a container runtime adds. A digest alone identifies its image."""
+    """The image's name without the parts that a container runtime adds, or only its digest if it has one."""
     return image.rpartition("@")[2].removeprefix("docker.io/").removeprefix("library/").removesuffix(":latest")

@@ -72,6 +72,7 @@ def _exempted(volumes: Sequence[LocalVolume], annotations: Json) -> Iterator[Loc
 
 
 def _has_own_files(pod: Json, volume: Json) -> bool:
+    """Whether the pod can write to a hostPath that holds an application's files, and not the node's."""
     path = volume["hostPath"]["path"]
     if path == "/" or volume["hostPath"].get("type") in _NOT_FILES or path.endswith(".sock"):
         return False
@@ -82,7 +83,7 @@ def _has_own_files(pod: Json, volume: Json) -> bool:
 
 
 def _holds_state(pod: Json, name: str, owner_kind: str, *, asks_to_stay: bool) -> bool:
-    """For a volume that is deleted with its pod."""
+    """Whether a volume that is deleted with its pod probably holds state, as opposed to scratch files."""
     spec = pod["spec"]
     # A pod that runs to completion loses the volume at its end anyway. A drain waits for work that cannot be redone.
     if _has(_SCRATCH_WORD, name) or spec.get("restartPolicy", "Always") != "Always":

@@ -53,7 +53,10 @@ def placement_of(pod: Json) -> Placement:
 
 
 def _pod_affinity_term(raw: Json, own_namespace: str) -> PodAffinityTerm:
-    """A namespaceSelector counts as all namespaces, so that it never rules a node out by mistake."""
+    """Parse a term of a pod affinity.
+
+    A namespaceSelector counts as all namespaces, so that it never rules a node out by mistake.
+    """
     chosen = raw.get("labelSelector") or {}
     labels = [f"{key}={value}" for key, value in (chosen.get("matchLabels") or {}).items()]
     for key, operator, values in _term(chosen):
@@ -76,12 +79,15 @@ def claims_of(pod: Json) -> tuple[str, ...]:
 
 
 async def list_volumes(cluster: Cluster) -> Volumes:
-    """A PersistentVolume names its claim, so the claims need not be read."""
+    """List the bound PersistentVolumes by `namespace/name` of their claim, and the retained ones by their own name.
+
+    A PersistentVolume names its claim, so the claims need not be read.
+    """
     return dict(await cluster.list_mapped("/api/v1/persistentvolumes", _keyed_volume, shape=VolumeShape))
 
 
 async def read_volumes(cluster: Cluster) -> Maybe[Volumes]:
-    """Like `list_volumes`, for those who can do without them."""
+    """Like `list_volumes`, but Unknown instead of an error, for callers that can do without the volumes."""
     volumes = await unless_forbidden(list_volumes(cluster), "list persistentvolumes")
     return Unknown(volumes.reason, needed=False) if isinstance(volumes, Unknown) else volumes
 
@@ -103,7 +109,10 @@ def _keyed_volume(raw: Json) -> tuple[str, PersistentVolume] | None:
 
 
 def _zone_selectors(labels: Mapping[str, str]) -> Iterator[NodeSelector]:
-    """A node has to have each of these labels of a volume, or no such label at all. A value may list several zones."""
+    """Convert a volume's zone and region labels into node selectors.
+
+    A node has to have each of these labels of a volume, or no such label at all. A value may list several zones.
+    """
     unlabelled = tuple(Requirement(key, "DoesNotExist") for key in _ZONE_LABELS)
     for key, successor in _ZONE_LABELS.items():
         if all(zones := tuple(labels.get(key, "").split("__"))):
@@ -121,6 +130,9 @@ def _term(raw: Json) -> tuple[Requirement, ...]:
 
 
 def _toleration(raw: Json) -> Toleration:
-    """The operators Gt and Lt count like Exists, so that they never rule a node out by mistake."""
+    """Parse a toleration. Its value is None if it tolerates any.
+
+    The operators Gt and Lt count like Exists, so that they never rule a node out by mistake.
+    """
     is_equal = raw.get("key") and raw.get("operator", "Equal") in {"", "Equal"}
     return Toleration(raw.get("key", ""), raw.get("effect", ""), raw.get("value", "") if is_equal else None)

@@ -105,7 +105,10 @@ def _moving_pod(pod: Json, budgets: tuple[str, ...]) -> MovingPod:
 
 
 def _tagged_images(pod: Json) -> Iterator[TaggedImage]:
-    """An image that was imported instead of pulled has no digest of a repository, so nothing can be compared."""
+    """Yield each container's image tag with the digest that it runs now.
+
+    An image that was imported instead of pulled has no digest of a repository, so nothing can be compared.
+    """
     statuses = pod.get("status", {}).get("containerStatuses") or ()
     digests = {status["name"]: status.get("imageID", "").partition("@")[2] for status in statuses}
     for container in pod["spec"].get("containers") or ():
@@ -187,7 +190,7 @@ def by_namespace(matchers: Maybe[Sequence[PdbMatcher]]) -> dict[str, list[PdbMat
 
 
 def pdb_matcher(raw: Json) -> PdbMatcher:
-    """Never raises: a PDB that cannot be parsed selects nothing, and has the reason in `trouble`."""
+    """Parse a PodDisruptionBudget. One that cannot be parsed selects nothing, and has the reason in `trouble`."""
     metadata = raw["metadata"]
     namespace, name = metadata["namespace"], metadata["name"]
     try:
@@ -204,7 +207,9 @@ def match_labels(raw: Json) -> str:
 
 
 def selector(raw: Json | None) -> Selector:
-    """A LabelSelector. In policy/v1 a missing one selects nothing, and an empty one every pod of the namespace
+    """Turn a LabelSelector into a function that tests labels.
+
+    In policy/v1 a missing selector selects nothing, and an empty one every pod of the namespace
     (https://kubernetes.io/docs/reference/kubernetes-api/policy-resources/pod-disruption-budget-v1/).
     """
     if raw is None:

@@ -43,7 +43,10 @@ def problem_of(group: Sequence[Loss]) -> str:
 
 
 def advice_for(losses: Iterable[Loss], data: LocalData, *, in_run: bool = False) -> Iterator[Advice]:
-    """`data` must have all pods of these workloads. `in_run`: a run has started, so a new plan needs an abort."""
+    """Yield the problem and the fix for each group of losses.
+
+    `data` must have all pods of these workloads. `in_run` means that a run has started, so a new plan needs an abort.
+    """
     for group in grouped(losses):
         accept = _how_to_accept(group, "abort and plan" if in_run else "plan")
         yield Advice(problem_of(group), f"to keep the data, {_how_to_keep(group, data)}. {accept}")
@@ -88,6 +91,7 @@ def _pin_workload(loss: Loss, hostname: str) -> str:
 
 
 def _patch(**spec: object) -> str:
+    """A shell-quoted argument for `kubectl patch -p` that sets these fields of `spec`."""
     return shlex.quote(json.dumps({"spec": spec}, separators=(",", ":")))
 
 

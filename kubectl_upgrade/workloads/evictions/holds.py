@@ -34,12 +34,15 @@ def unfinished_work(pod: MovingPod, controllers: Controllers) -> Hold | None:
 
 
 def _no_controller(pod: MovingPod, _: Controllers) -> Hold | None:
-    """Such as the pod of a CI job."""
+    """Hold a pod that runs to completion and has no controller, such as the pod of a CI job."""
     return Hold("it runs to completion, and no controller would repeat it") if pod.is_one_off else None
 
 
 def _no_retry(pod: MovingPod, controllers: Controllers) -> Hold | None:
-    """An eviction counts as a failure. The drains reach every pod of a Job, so it needs a retry for each of them."""
+    """Hold the pod of a Job that evictions could fail.
+
+    An eviction counts as a failure. The drains reach every pod of a Job, so it needs a retry for each of them.
+    """
     if pod.kind != JOB:
         return None
     jobs = controllers.jobs
@@ -56,7 +59,10 @@ def _no_retry(pod: MovingPod, controllers: Controllers) -> Hold | None:
 
 
 def _busy_runner(pod: MovingPod, controllers: Controllers) -> Hold | None:
-    """Actions Runner Controller does not repeat a job. An idle runner has the same kind of pod, and never finishes."""
+    """Hold a GitHub Actions runner that is running a job, which Actions Runner Controller would not repeat.
+
+    An idle runner has the same kind of pod, and never finishes.
+    """
     if pod.kind != RUNNER:
         return None
     busy = controllers.busy_runners
@@ -66,7 +72,10 @@ def _busy_runner(pod: MovingPod, controllers: Controllers) -> Hold | None:
 
 
 def _do_not_evict(pod: MovingPod, _: Controllers) -> Hold | None:
-    """A PodDisruptionBudget has the last word: a virtual machine may be migrated when its eviction is requested."""
+    """Hold a pod that has an annotation against evictions.
+
+    A PodDisruptionBudget has the last word: a virtual machine may be migrated when its eviction is requested.
+    """
     if not pod.do_not_evict:
         return None
     reason = f"it has the annotation {pod.do_not_evict}"
@@ -85,8 +94,10 @@ _WORK_RULES: tuple[Callable[[MovingPod, Controllers], Hold | None], ...] = (
 
 
 def blocking_operator(mine: Collection[Pdb], theirs: Collection[Pdb]) -> Pdb | None:
-    """Of the PodDisruptionBudgets over two nodes' pods: one whose operator may not release either node while the other
-    is cordoned. Longhorn does not count replicas on cordoned nodes, and Rook releases one failure domain at a time.
+    """Find a PodDisruptionBudget whose operator may not release either of two nodes while the other is cordoned.
+
+    `mine` and `theirs` are the PDBs of the two nodes' pods. Longhorn does not count replicas on cordoned nodes, and
+    Rook releases one failure domain at a time.
     """
     pairs = ((pdb, other) for pdb in mine for other in theirs if pdb.shares_operator(other))
     return next((pdb for pdb, other in pairs if not pdb.allowed or other.needs_all), None)

@@ -22,7 +22,10 @@ _CURRENT_SECONDS = 2
 
 @dataclass(slots=True)
 class ImmovablePods:
-    """Lists nothing until it is asked, which only a claim, a hostPath or a last replica makes necessary."""
+    """A cache of Nodes and PersistentVolumes.
+
+    It lists nothing until it is asked, which only a claim, a hostPath or a last replica makes necessary.
+    """
 
     cluster: Cluster
     clock: Clock
@@ -34,6 +37,7 @@ class ImmovablePods:
     _one_at_a_time: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def cannot_move(self, pod: MovingPod) -> bool:
+        """Whether the pod's replacement has to wait until its node is uncordoned."""
         pod = await PartnerReader(self.cluster).with_partners(pod)
         partners = (partner for term in pod.placement.pod_affinity for partner in term.partners)
         await self._refresh((*pod.claims, *(claim for partner in partners for claim in partner.claims)))
@@ -44,7 +48,10 @@ class ImmovablePods:
         return bool(pod.claims) and isinstance(self._volumes, Unknown)
 
     async def current_volumes(self, claims: Collection[str]) -> Maybe[Volumes]:
-        """Has the volumes of these claims as they are now, if it matters. Unknown only if RBAC forbids the list."""
+        """Return the volumes by claim, and list them again if one of these claims is new or is an unpinned hostPath.
+
+        The result is Unknown only if RBAC forbids the list.
+        """
         if not claims:
             return {}
         async with self._one_at_a_time:
@@ -62,16 +69,17 @@ class ImmovablePods:
             return self._volumes
 
     async def current_nodes(self) -> tuple[NodeObject, ...]:
-        """At most a few seconds old, so that drains which start together share one list."""
+        """Return the Nodes from a list that is at most a few seconds old, which drains that start together share."""
         await self._refresh((), _CURRENT_SECONDS)
         return self._nodes
 
     async def may_have_autoscaler(self) -> bool:
-        """The cluster autoscaler and Karpenter find the machine of a Node by its providerID."""
+        """Whether any Node has a providerID, by which the cluster autoscaler and Karpenter find its machine."""
         await self._refresh(())
         return any(node.provider_id for node in self._nodes)
 
     async def _refresh(self, claims: tuple[str, ...], nodes_fresh_seconds: float = _FRESH_SECONDS) -> None:
+        """List the Nodes again if they are outdated, and the volumes if they are outdated and lack one of `claims`."""
         async with self._one_at_a_time:
             now = self.clock.monotonic()
             # the volume of a bound claim never changes

@@ -1,7 +1,8 @@
 """Keeps drains from evicting a replica that its workload needs: the last Ready one, or one of a bare majority.
 
-A drain claims all pods of its node at once, and a claimed pod no longer counts as a Ready replica. So a drain only ever
-waits for earlier ones, and two drains cannot wait for each other.
+A drain *claims* a pod when it decides that it may evict it, and *holds* a pod that has to stay for now. A drain claims
+all pods of its node at once, and a claimed pod no longer counts as a Ready replica. So a drain only ever waits for
+earlier ones, and two drains cannot wait for each other.
 """
 
 import asyncio
@@ -76,6 +77,8 @@ class _Count:
 
 @dataclass(slots=True, kw_only=True)
 class _Drain:
+    """The state of one node's drain. Times are by the monotonic clock, and `held` and `losses` are keyed by uid."""
+
     began: float
     resumed: bool
     """an earlier apply has evicted some of the node's pods"""
@@ -163,6 +166,10 @@ class LastReplicas:
         return self.baseline is not None and is_named(name, self.baseline.ignored)
 
     async def _claim(self, node: str, pods: Sequence[Json], overdue: Collection[str]) -> dict[str, Hold]:
+        """Claim each Ready pod that its workload can spare, and return the holds of the others by uid.
+
+        This also updates the counts, and the drain's `held` and `losses`.
+        """
         drain, now, held = self._drains[node], self.health.world.clock.monotonic(), {}
         ready = [pod for pod in filter(None, map(replica, pods)) if pod.ready and pod.uid not in self._claimed]
         for pod in ready:
@@ -198,6 +205,11 @@ class LastReplicas:
         return pod.uid not in drain.members and count.has_spare(self.health.world.clock.monotonic())
 
     async def _hold(self, pod: Replica, drain: _Drain, *, overdue: bool) -> Hold | None:
+        """Count the workload's current pods, and return why this one has to stay; None if it may be evicted.
+
+        If the missing replicas cannot be scheduled until this node is uncordoned, the pod is not held, and its eviction
+        is recorded in `drain.losses`.
+        """
         workload, health = pod.workload, await self._pods_of(pod.workload)
         if health is None:
             return None
@@ -242,6 +254,7 @@ class LastReplicas:
         return None
 
     def _explained(self, pod: Replica, drain: _Drain, health: Health, needed: int) -> Hold:
+        """Build the hold with its reason and fix, and record in `drain.awaited` which replica the pod waits for."""
         workload = pod.workload
         unready = [peer for peer in health.live(workload) if not peer.ready]
         leaving = any(peer.uid in self._claimed for peer in health.instances.get(workload, ())) and not unready
@@ -300,7 +313,10 @@ class LastReplicas:
         )
 
     async def _pods_of(self, workload: Workload) -> Health | None:
-        """On a slow API server, this waits for its turn to list. It never falls back on an older list."""
+        """List the workload's pods, unless that was just done, and update the counts. None if RBAC forbids it.
+
+        On a slow API server, this waits for its turn to list. It never falls back on an older list.
+        """
         clock = self.health.world.clock
         self._listed = {
             key: listed for key, listed in self._listed.items() if clock.monotonic() - listed[0] < _SHARE_SECONDS
@@ -313,6 +329,7 @@ class LastReplicas:
         return self._listed[workload][1]
 
     def _serving(self, workload: Workload, health: Health) -> list[Replica]:
+        """The workload's Ready pods that no drain has claimed."""
         return [pod for pod in health.live(workload) if pod.ready and pod.uid not in self._claimed]
 
     def _untried_revisions(self, workload: Workload, health: Health) -> frozenset[str]:
@@ -322,5 +339,6 @@ class LastReplicas:
         return untried_revisions(workload, self.baseline.entries[workload], health, Scope(baseline=self.baseline))
 
     def _before(self, workload: Workload) -> int:
+        """How many Ready replicas the baseline has for the workload; 0 if it has no entry."""
         served = self.baseline.entries.get(workload) if self.baseline else None
         return served.replicas if served else 0

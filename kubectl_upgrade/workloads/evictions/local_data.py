@@ -47,14 +47,20 @@ class Loss(NamedTuple):
         return self.owner.partition(" ")[2]
 
     def is_accepted(self, consent: Consent) -> bool:
-        """Scratch space needs no consent of its own: applying the plan that names it accepts its loss."""
+        """Whether the operator has accepted this loss.
+
+        Scratch space needs no consent of its own: applying the plan that names it accepts its loss.
+        """
         names = [self.name, str(self.pod or "")]
         if isinstance(self.volume, PersistentVolume):
             names.append(self.volume.claim)
         return not self.is_state or consent.covers(*filter(None, names))
 
     def blocks(self, consent: Consent) -> bool:
-        """A pod without a controller is deleted only with a consent of its own, which includes its emptyDirs."""
+        """Whether this loss forbids the drain or rollout.
+
+        A pod without a controller is deleted only with a consent of its own, which includes its emptyDirs.
+        """
         is_part_of_pod = self.how == "deleted" and self.pod is not None and not self.pod.managed
         return not (is_part_of_pod or self.is_accepted(consent))
 
@@ -76,6 +82,7 @@ class LocalData:
         return [*of_pods, *self._unmounted()] if self.deleted else of_pods
 
     def _of(self, pod: MovingPod) -> Iterator[Loss]:
+        """Yield the losses of one pod whose node is drained or deleted."""
         persistent = (self.volumes[claim] for claim in pod.claims if claim in self.volumes)
         for volume in chain[LocalVolume | PersistentVolume](pod.local_volumes, persistent):
             if isinstance(volume, LocalVolume) and volume.kind != "hostPath":
@@ -100,14 +107,18 @@ class LocalData:
 
     @cached_property
     def _destinations(self) -> Destinations:
-        """A node that is down or cordoned can return while the replacement is still Pending."""
+        """Where pods could move if all nodes were up and uncordoned, as they may be while a pod is still Pending."""
         return Destinations(map(_recovered, self.nodes), self.volumes)
 
     def _is_on_one_node(self, volume: PersistentVolume) -> bool:
-        """A CSI driver for a node's own disks names the node in the affinity; one for network disks names a zone."""
+        """Whether the volume's data is on a node's own disk.
+
+        A CSI driver for a node's own disks names the node in the affinity; one for network disks names a zone.
+        """
         return bool(volume.host_path or self._named_nodes(volume))
 
     def _named_nodes(self, volume: PersistentVolume) -> list[NodeObject]:
+        """The nodes that the volume's node affinity names, by their name or their hostname label."""
         values = (value for term in volume.affinity or () for requirement in term for value in requirement.values)
         return [self._by_name[value] for value in values if value in self._by_name]
 
@@ -116,6 +127,7 @@ class LocalData:
         return {name: node for node in self.nodes for name in (node.labels.get(HOSTNAME_LABEL, node.name), node.name)}
 
     def _unmounted(self) -> Iterator[Loss]:
+        """Yield the losses of local PersistentVolumes that no pod mounts and that may be on a deleted Machine."""
         mounted = {claim for pod in self.pods for claim in pod.claims}
         for key, volume in self.volumes.items():
             if key in mounted or not self._is_on_one_node(volume):
@@ -126,12 +138,14 @@ class LocalData:
                 yield Loss(volume, node, "machine-deleted")
 
     def _deleted_homes(self, volume: PersistentVolume) -> Iterator[str]:
+        """The nodes to be deleted that the volume's node affinity selects."""
         placement = Placement((volume.affinity or (),))
         deleted = (node for node in self._named_nodes(volume) or self.nodes if node.name in self.deleted)
         return (node.name for node in deleted if placement.selects(node.name, node.labels))
 
 
 def _recovered(node: NodeObject) -> NodeObject:
+    """The node as it would be if it were Ready and uncordoned."""
     taints = tuple(taint for taint in node.taints if not taint.key.startswith(_PASSING_TAINTS))
     return replace(node, ready=True, cordoned=False, taints=taints)
 

@@ -26,7 +26,10 @@ _COMPLETE_EVENTS_SECONDS = 2700
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Departure:
-    """What is known about a worker whose Node is gone. Times are in seconds since 1970."""
+    """What is known about a worker whose Node is gone.
+
+    Times are in seconds since 1970. The default of a time, `inf` or 0, means that it has not happened.
+    """
 
     name: str
     replaced: bool
@@ -59,6 +62,7 @@ class Departure:
 def judge_departure(gone: Departure, scope: Scope) -> Excuse | str:
     """The excuse for the departure; or, if there is none, what points to the run."""
     events, is_disrupted = gone.events or {}, gone.disrupted_at < inf
+    # when the Node was deleted, and when it became NotReady; `inf` if no Event says so, or if it recovered
     removed, failed = events.get("RemovingNode", scope.now), events.get("NodeNotReady", inf)
     if failed < events.get("NodeReady", 0) <= removed:
         failed = inf
@@ -82,7 +86,7 @@ def judge_departure(gone: Departure, scope: Scope) -> Excuse | str:
 def _excuse_once(
     gone: Departure, scope: Scope, suspicion: str, *, is_announced: bool, down_seconds: float
 ) -> Excuse | str:
-    """Weaker evidence, which counts for one worker of a run. Without it, the suspicion stands."""
+    """Excuse a suspicious loss on weaker evidence, for one worker of a run. Otherwise return the suspicion."""
     if earlier := [excuse for excuse in scope.baseline.excuses if excuse.evidence in _ONCE]:
         return f"{suspicion}; {min(earlier).subject} was lost earlier in this run"
     if gone.events is None:
@@ -97,6 +101,7 @@ def _excuse_once(
 
 
 def _suspicion(gone: Departure, scope: Scope, failed: float, removed: float) -> str:
+    """Why the run may have caused the worker's loss; empty if nothing points to the run."""
     if gone.disrupted_at < removed:
         return "the run had changed it, and it had not recovered yet"
     has_expired = "RemovingNode" not in (gone.events or {}) or scope.now - removed > _COMPLETE_EVENTS_SECONDS
@@ -119,5 +124,5 @@ def _without_suspicion(gone: Departure, failed: float, removed: float) -> Excuse
 
 
 def after_stop(gone: Departure) -> Excuse:
-    """For a lost worker, once a stop has told the operator about it."""
+    """The excuse for a lost worker that an earlier stop has already reported to the operator."""
     return gone.excuse("a stop reported its loss, and the run was continued without it")

@@ -10,7 +10,7 @@ from kubectl_upgrade.workloads.health import BaselineEntry, Health, Workload
 def untried_revisions(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> frozenset[str]:
     """The workload's new templates that have no Ready pod, and whose rollout has not got through.
 
-    None counts that has appeared since the run broke the workload: restarting it must not shift the blame.
+    A template that has appeared since the run broke the workload is omitted: a restart must not shift the blame.
     """
     owner = health.owners.get(workload)
     if workload.name in scope.surged or (owner and owner.rolled_out):
@@ -37,5 +37,5 @@ def replicas_outside(workload: Workload, revisions: frozenset[str], health: Heal
 
 
 def redeployed_excuse(workload: Workload) -> Excuse:
-    """For a loss that is confined to `untried_revisions`."""
+    """The excuse for a loss that is confined to `untried_revisions`."""
     return Excuse(Kind.REDEPLOYED, str(workload), "somebody else's rollout has not become Ready")

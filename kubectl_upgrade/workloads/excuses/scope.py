@@ -1,4 +1,7 @@
-"""Decides which failures count against a run: those on its nodes, and those after a change of the control plane."""
+"""Decides which failures count against a run: those on its nodes, and those after a change of the control plane.
+
+The run *answers for* a failure that counts against it. Any other failure is *unrelated*, and does not stop the run.
+"""
 
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -109,11 +112,11 @@ def provisional_replicas(
 
 
 def unrelated_excuse(workload: Workload) -> Excuse:
-    """For a failure that `Scope.covers` rejects."""
+    """The excuse for a failure that `Scope.covers` rejects."""
     evidence = "it failed on a node that the run had not changed, and not just after a change of the control plane"
     return Excuse(Kind.UNRELATED, str(workload), evidence)
 
 
 def ignored_excuse(workload: Workload) -> Excuse:
-    """For a failure that `Scope.ignores`."""
+    """The excuse for the failure of a workload that --ignore-workload names."""
     return Excuse(Kind.IGNORED, str(workload), "--ignore-workload")

@@ -10,7 +10,7 @@ SHORTENED_BASELINE = Excuse(Kind.NOT_COMPARED, "the smallest workloads", "they d
 
 
 def evicted_pods(baseline: Baseline, health: Health) -> Iterator[Excuse]:
-    """For the pods without a controller that are gone after the drain of their node."""
+    """Yield an excuse for each pod without a controller that is gone after the drain of its node."""
     for workload, served in baseline.entries.items():
         is_gone = POD not in health.unread and not health.live(workload)
         if workload.kind == POD and served.moved_after is not None and is_gone:
@@ -18,7 +18,7 @@ def evicted_pods(baseline: Baseline, health: Health) -> Iterator[Excuse]:
 
 
 def scaled_down(baseline: Baseline, health: Health) -> Iterator[Excuse]:
-    """For the workloads that want fewer pods than in the baseline, or have been deleted."""
+    """Yield an excuse for each workload that wants fewer pods than in the baseline, or has been deleted."""
     up = {node.name for node in health.instances if node.kind == NODE and health.tally(node).ready}
     for workload, served in baseline.entries.items():
         owner, wanted, name = health.owners.get(workload), health.replicas_wanted(workload), str(workload)
@@ -37,17 +37,20 @@ def scaled_down(baseline: Baseline, health: Health) -> Iterator[Excuse]:
 
 
 def deleted_too_late(node: str) -> Excuse:
-    """For a worker that disappears while the run cleans up."""
+    """The excuse for a worker that disappears while the run cleans up."""
     return Excuse(Kind.NOT_COMPARED, str(Workload(NODE, node)), "it was deleted after the last comparison")
 
 
 def unread_custom_owner(workload: Workload) -> Excuse:
-    """For an operator's workload that has lost all its pods. Its custom resource may have been deleted with them."""
+    """The excuse for an operator's workload that has lost all its pods, and whose custom resource cannot be read.
+
+    That resource may have been deleted with them.
+    """
     return Excuse(Kind.NOT_READABLE, str(workload), "its pods were not replaced, and you may not get their owner")
 
 
 def unreplaced_job(job: Workload, *, is_readable: bool) -> Excuse:
-    """For a Job that has no pod after a drain, and that has failed or cannot be read."""
+    """The excuse for a Job that has no pod after a drain, and that has failed or cannot be read."""
     if is_readable:
         return Excuse(Kind.EVICTED, str(job), "it has failed, and its pod's node was drained")
     return Excuse(Kind.NOT_READABLE, str(job), "its pod is gone, and you may not list jobs to see whether it has ended")

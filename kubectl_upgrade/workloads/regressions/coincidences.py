@@ -12,7 +12,11 @@ _SEVERAL = 3
 def after_one_disruption(
     unrelated: Sequence[Regression], disruptions: Iterable[tuple[float, float]], health: Health
 ) -> list[Regression]:
-    """`disruptions`: when each drain or reboot began and ended. The pods of a failed Node have a cause of their own."""
+    """Return those `unrelated` regressions that began together, during or soon after one drain or reboot.
+
+    `disruptions` says when each of those began and ended. The pods of a failed Node are omitted, because they have a
+    cause of their own.
+    """
     failures = [
         (regression.replica.failed_at, regression)
         for regression in unrelated

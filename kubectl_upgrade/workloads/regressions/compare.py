@@ -1,4 +1,7 @@
-"""Compares the health of workloads with a baseline, and finds the losses that count against the run."""
+"""Compares the health of workloads with a baseline, and finds the losses that count against the run.
+
+The run *answers for* such a loss. Any other loss has an *excuse* (see workloads/excuses), and does not stop the run.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Container, Iterator
@@ -146,10 +149,12 @@ def is_widespread(failures: Collection[Regression], baseline: Baseline) -> bool:
 
 
 def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: Scope) -> Iterator[Regression]:
+    """Yield a regression for each node on which a per-node workload, such as a DaemonSet, is no longer Ready."""
     live = health.live(workload)
     serving = {pod.node for pod in live if pod.ready or (scope.between_nodes and pod.starting)}
     unready = {pod.node: pod for pod in live if pod.node not in serving}
     terminating = {pod.node: pod for pod in health.instances.get(workload, ()) if pod.terminating}
+    # `untried`: the templates of somebody else's rollout, which have never had a Ready pod
     untried = untried_revisions(workload, served, health, scope) if unready else frozenset()
     for node in sorted(served.nodes - serving):
         # a DaemonSet counts a terminating pod as scheduled, so its status cannot tell yet whether it wants another
@@ -172,7 +177,10 @@ def _on_nodes(workload: Workload, served: BaselineEntry, health: Health, scope: 
 
 
 def _reason(pod: Replica) -> str:
-    """A pod that is being deleted may still be Ready, and then has no reason of its own."""
+    """Why the pod does not count as Ready.
+
+    A pod that is being deleted may still be Ready, and then has no reason of its own.
+    """
     return "Terminating" if pod.terminating else pod.reason
 
 
@@ -198,6 +206,8 @@ def lost_replicas(
     if not unready and any(pod.node in left_out for pod in health.instances.get(workload, ()) if not pod.ready):
         return None
     untried = untried_revisions(workload, served, health, scope)
+    # Split the missing replicas three ways: those that somebody else's rollout explains, those that failed for
+    # unrelated reasons, and the rest (`ours`), which cannot exceed the suspect pods plus those that were not created.
     unexplained = max(min(wanted, replicas_outside(workload, untried, health)) - ready, 0) if untried else missing
     failed, moved_after = [pod for pod in unready if pod.revision not in untried], served.moved_after
     suspects = [

@@ -11,7 +11,10 @@ from kubectl_upgrade.world import Cluster, Json
 
 
 async def lost_labels(cluster: Cluster, record: NodeRecord, state: NodeState) -> list[Regression]:
-    """Sends requests only if a recorded label has changed."""
+    """Return a regression for each recorded label that has changed although a workload still needs its old value.
+
+    This sends requests only if a label has changed.
+    """
     return [
         Regression(
             workload=Workload("label", key),
@@ -25,6 +28,7 @@ async def lost_labels(cluster: Cluster, record: NodeRecord, state: NodeState) ->
 
 
 async def _is_needed(cluster: Cluster, record: NodeRecord, state: NodeState, key: str) -> bool:
+    """Whether a pod of the node, present or moved, or a DaemonSet needs the old value. True if RBAC forbids a list."""
     old, new = record.labels[key], state.labels.get(key)
     here = [pod for pod in state.pods if not has_finished(pod)]
     if any(_selects_only(pod, key, old, new) for pod in here):

@@ -35,7 +35,7 @@ class OtherOwners:
     """the API's discovery documents, by apiVersion"""
 
     async def record(self, workload: Workload, api_version: str) -> CustomOwner | None:
-        """None if the owner is no custom resource, or is being deleted."""
+        """Read the owner's current generation. None if the owner is no custom resource, or is being deleted."""
         owner = await self.get(workload, api_version)
         if owner is None:
             return None

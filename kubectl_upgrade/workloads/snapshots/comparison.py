@@ -1,6 +1,9 @@
 """Compares the cluster at the end of a run with the cluster before it. The run's last line comes from this alone.
 
 It knows nothing about the run, the health gate's excuses or time limits. Boot IDs tell it which nodes have rebooted.
+
+Each rule takes the two snapshots and yields findings about *subjects*, which are pairs such as `("Deployment",
+"shop/web")`. The findings of one subject are then merged into a `Problem` in one section of the result.
 """
 
 from collections import Counter
@@ -20,7 +23,7 @@ _NO_BEFORE = "the state before the run: it was not recorded, or has been lost"
 
 
 class _Section(IntEnum):
-    """A subject with several findings is listed in the first of their sections."""
+    """The parts of the result. A subject with several findings is listed in the first of their sections."""
 
     WORSE = auto()
     STILL_UNHEALTHY = auto()
@@ -122,6 +125,7 @@ def _missing_replicas(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _section_of_missing(subject: Subject, state: State, before: Snapshot) -> _Section:
+    """Decide whether missing replicas are worse than before, were already missing, or are only starting."""
     earlier = before.states.get(subject, State())
     if state.missing <= earlier.missing:
         # a DaemonSet loses a Ready pod with each Node that leaves
@@ -137,7 +141,7 @@ def _section_of_missing(subject: Subject, state: State, before: Snapshot) -> _Se
 
 
 def _vanished(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """Pods that no controller misses, although nobody has edited or deleted their workload."""
+    """Report pods that are gone although no controller misses them, and nobody has edited or deleted their workload."""
     up = _ready_nodes(after)
     for subject, earlier in before.placements.items():
         now, state = after.placements.get(subject), after.states.get(subject)
@@ -164,7 +168,10 @@ def _taken_over(subject: Subject, before: Snapshot, after: Snapshot) -> set[str]
 
 
 def _on_nodes(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """Static pods, drivers, devices and conditions. A Node that is not Ready stands for all of its own."""
+    """Report static pods, drivers, devices and conditions that are lost or faulty.
+
+    Nodes that are not Ready are skipped, because each of them is reported as a whole.
+    """
     up = _ready_nodes(after)
     nowhere: frozenset[str] = frozenset()
     for subject in before.present.keys() | after.faulty.keys():
@@ -176,7 +183,7 @@ def _on_nodes(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _lost_capacity(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """Fewer devices, and a new taint on most nodes. People and controllers taint single nodes on purpose."""
+    """Report fewer devices, and a new taint on most nodes. People and controllers taint single nodes on purpose."""
     up = _ready_nodes(after)
     for device, amounts in after.devices.items():
         earlier = before.devices.get(device, {})
@@ -198,7 +205,10 @@ def _not_started(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _no_longer_ready(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """Pods with `restartPolicy: Never`, such as those of virtual machines. No controller counts them as missing."""
+    """Report pods with `restartPolicy: Never`, such as those of virtual machines, that are no longer Ready.
+
+    No controller counts them as missing.
+    """
     pods: dict[Subject, list[str]] = {}
     for key in before.ready_once & after.unready_once.keys():
         subject, name = after.unready_once[key]
@@ -209,7 +219,10 @@ def _no_longer_ready(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _evictions(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """The replacement of an evicted pod is Ready for a while, so the number of replicas does not show this."""
+    """Report workloads whose pods the kubelets have evicted repeatedly since `before`.
+
+    The replacement of an evicted pod is Ready for a while, so the number of replicas does not show this.
+    """
     for subject, times in after.evictions.items():
         old, new = [at for at in times if at <= before.taken], [at for at in times if at > before.taken]
         if before.taken and len(new) >= REPEATED:
@@ -220,6 +233,7 @@ def _evictions(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _keeps_happening(times: Sequence[float], now: float) -> bool:
+    """Whether these sorted times form several separate incidents, and the last is too recent to call them over."""
     pauses = [later - earlier for earlier, later in pairwise(times)]
     if not pauses or now - times[-1] > 2 * max(*pauses, _INCIDENT_SECONDS):
         return False
@@ -231,7 +245,10 @@ def _keeps_happening(times: Sequence[float], now: float) -> bool:
 
 
 def _restarts(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
-    """Restarts that continue are worse, unless at least as many pods of the workload were restarting before."""
+    """Report workloads whose containers have restarted repeatedly since `before`, not counting reboots.
+
+    Restarts that continue are worse, unless at least as many pods of the workload were restarting before.
+    """
     failing: Counter[Subject] = Counter()
     most: Counter[Subject] = Counter()
     for pod in after.restarted:
@@ -255,6 +272,7 @@ def _restarts(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _failures(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
+    """Report Jobs and pods that have failed since `before`, and CronJobs whose last Job has failed."""
     for subject, failures in after.failures.items():
         new = failures - before.failures.get(subject, frozenset())
         earlier, state = before.states.get(subject, State()), after.states.get(subject, State())
@@ -270,7 +288,10 @@ def _failures(before: Snapshot, after: Snapshot) -> Iterator[_Finding]:
 
 
 def _problems(findings: Iterable[_Finding], before: Snapshot, after: Snapshot) -> dict[_Section, tuple[Problem, ...]]:
-    """One for each subject. Among those of one rank, the one that has lost the most Ready pods comes first."""
+    """Merge the findings into one problem for each subject, and sort those into their sections.
+
+    Among problems of one rank, the one that has lost the most Ready pods comes first.
+    """
     by_subject: dict[Subject, list[_Finding]] = {}
     for finding in findings:
         by_subject.setdefault(finding.subject, []).append(finding)

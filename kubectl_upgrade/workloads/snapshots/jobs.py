@@ -44,7 +44,7 @@ class Failure(NamedTuple):
 
 
 def read_job(raw: Json) -> Job | None:
-    """None for kubeadm's own Job."""
+    """Parse a Job. None for kubeadm's own health check."""
     metadata, spec, status, owner = raw["metadata"], raw.get("spec", {}), raw.get("status", {}), controller(raw)
     job = workload = Workload(JOB, f"{metadata['namespace']}/{metadata['name']}")
     if job.name.startswith(KUBEADM_JOB):
@@ -110,7 +110,7 @@ def failures(pods: Sequence[Pod], jobs: Sequence[Job], since: float, now: float)
 
 
 def _failed_jobs(jobs: Sequence[Job]) -> Iterator[Failure]:
-    """Only a later Job of the same CronJob makes up for one."""
+    """Yield each failed Job with its outcome. Only a later Job of the same CronJob makes up for a failure."""
     histories: defaultdict[Workload, list[Job]] = defaultdict(list)
     for job in sorted(jobs, key=lambda job: job.created):
         histories[job.workload].append(job)
@@ -139,12 +139,12 @@ def _has_failed(pod: Pod) -> bool:
 
 
 def _task(pod: Pod) -> str:
-    """The attempts at one task, such as a step of a workflow, differ only in the last part of their names."""
+    """The pod's name without its last part. The attempts at one task, such as a workflow step, differ only in that."""
     return pod.name.rpartition("-")[0]
 
 
 def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple[Pod, Outcome]]:
-    """The failed pods of one owner. Only a later attempt at the same task makes up for one."""
+    """Yield each failed pod of one owner with its outcome. Only a later attempt at its task makes up for it."""
     others = [pod for pod in pods if pod.phase != "Failed"]
     failed = [pod for pod in pods if pod.completes and _has_failed(pod)]
     if of_job or others:
@@ -160,7 +160,10 @@ def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple
     }
 
     def is_followed(pod: Pod, newest: dict[str, float]) -> bool:
-        """Tekton appends a suffix to the whole name of the first attempt."""
+        """Whether a pod of the same task was created after this one ended. `newest` has that time for each task.
+
+        Tekton appends a suffix to the whole name of the first attempt, so that name is looked up too.
+        """
         ended = max(pod.ended - _STATUS_DELAY_SECONDS, pod.replica.created)
         return max(newest.get(_task(pod), -1), newest.get(pod.name, -1)) >= ended
 
@@ -175,7 +178,10 @@ def _retries(pods: Sequence[Pod], now: float, *, of_job: bool) -> Iterator[tuple
 
 
 def _without_controller(pods: Sequence[Pod], since: float) -> Iterator[Failure]:
-    """A test or a debug pod may exit with an error. That is a fault once several in a row do so in one namespace."""
+    """Yield the failed pods that have no controller.
+
+    A test or a debug pod may exit with an error. That is a fault once several in a row do so in one namespace.
+    """
     new = [pod for pod in pods if pod.completes and pod.replica.created > since]
     in_a_row: Counter[str] = Counter()
     for pod in sorted(new, key=lambda pod: pod.replica.created):

@@ -29,7 +29,7 @@ def left_down(before: Snapshot | None, after: Snapshot, baseline: Baseline) -> t
 
 
 def _why_down(subject: Subject, before: Snapshot, after: Snapshot) -> str:
-    """For a workload without Ready pods. Empty if it wants none, or if all of its pods are starting."""
+    """Why a workload without Ready pods counts as down. Empty if it wants none, or if all of its pods are starting."""
     if state := after.states.get(subject):
         is_starting = 0 < state.starting == len(state.unready_on)
         # if its controller may not be listed, pods that nobody deletes show that it wants some

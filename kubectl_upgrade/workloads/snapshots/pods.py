@@ -65,7 +65,7 @@ class Pod(NamedTuple):
 
 
 def read_pod(now: float, raw: Json) -> Pod | None:
-    """None for the pods that an upgrade itself creates."""
+    """Parse a pod. None for the pods that an upgrade itself creates."""
     replica = instance(raw, now)
     if replica is None or replica.workload.name.startswith(KUBEADM_JOB):
         return None

@@ -84,6 +84,8 @@ async def read_snapshot(health: HealthReader, before: Snapshot | None = None) ->
 
 @dataclass(slots=True)
 class _Reader:
+    """Reads one snapshot. Its methods fill in `states`, `placements` and `unread` for the result."""
+
     health: HealthReader
     now: float
     states: dict[Subject, State] = field(default_factory=dict)
@@ -146,7 +148,7 @@ class _Reader:
         )
 
     async def _count_pods(self, pods: Sequence[Pod], before: Snapshot) -> None:
-        """All workloads whose replicas may run anywhere."""
+        """Record the state of all workloads whose replicas may run on any node."""
         live = _by_workload(pods)
         versions = {pod.replica.workload: pod.api_version for pod in pods}
         wanted = await self._wanted_replicas()
@@ -164,7 +166,10 @@ class _Reader:
                 await self._ask_operator(owners, Workload(*subject), earlier.api_version)
 
     async def _wanted_replicas(self) -> Counter[Workload]:
-        """An Argo Rollout wants what its ReplicaSets do. A Deployment of the same name only holds its template."""
+        """How many replicas each Deployment, ReplicaSet and StatefulSet wants.
+
+        An Argo Rollout wants what its ReplicaSets do. A Deployment of the same name only holds its template.
+        """
         wanted: Counter[Workload] = Counter()
         rollouts = set()
         for resource, *kinds in (("replicasets", "ReplicaSet", DEPLOYMENT), ("statefulsets", STATEFUL_SET)):
@@ -179,6 +184,7 @@ class _Reader:
         return wanted
 
     async def _ask_operator(self, owners: OtherOwners, workload: Workload, api_version: str) -> None:
+        """Record how many pods the workload's custom resource wants, or note in `unread` that this is not known."""
         owner = await owners.get(workload, api_version)
         if owner is None:
             return
@@ -188,6 +194,7 @@ class _Reader:
             self.states[workload] = self.states.get(workload, State())._replace(wanted=replicas)
 
     async def _count_daemon_sets(self, pods: Iterable[Pod], joining: set[str]) -> None:
+        """Record the state of each DaemonSet, without the pods that are still starting on `joining` nodes."""
         live = _by_workload(pod for pod in pods if pod.replica.workload.kind == DAEMON_SET)
         daemon_sets = await self._list("/apis/apps/v1/daemonsets", _daemon_set, OwnerShape, DAEMON_SET)
         for workload, desired, revision in daemon_sets:
@@ -199,7 +206,10 @@ class _Reader:
             self.placements[workload] = Placement(revision, frozenset(pod.replica.node for pod in own))
 
     async def _forget_deleted_namespaces(self) -> None:
-        """A namespace that is being deleted loses its pods first, and their controllers later."""
+        """Drop the workloads that have no Ready pod because their namespace is being deleted.
+
+        A namespace that is being deleted loses its pods first, and their controllers later.
+        """
         empty = [Workload(*subject) for subject, state in self.states.items() if state.wanted and not state.ready]
         deleted = await self.health.deleted_namespaces(empty)
         for workload in empty:
@@ -235,7 +245,7 @@ class _Reader:
     async def _list[T](
         self, path: str, keep: Callable[[Json], T | None], shape: type[Any], *parts: str
     ) -> tuple[T, ...]:
-        """`parts`: what the snapshot lacks without this list."""
+        """List objects. If RBAC forbids it, return none, and note in `unread` that the snapshot lacks these `parts`."""
         try:
             return await self.health.world.cluster.list_mapped(path, keep, shape=shape)
         except ApiError as error:
@@ -246,6 +256,7 @@ class _Reader:
 
 
 def _restarted(pods: Sequence[Pod], jobs: Iterable[Job], nodes: Iterable[_Node], before: Snapshot) -> list[Restarted]:
+    """The pods with restarted containers, except static pods that only exited along with etcd or an API server."""
     cron_jobs = {job.job: job.workload for job in jobs}
     booted = {node.name: node.ready_since + _BOOT_SECONDS for node in nodes}
     outages = list(_api_starts(pods, before))
@@ -283,7 +294,10 @@ def _api_starts(pods: Iterable[Pod], before: Snapshot) -> Iterator[float]:
 
 
 def _evictions(pods: Sequence[Pod], now: float) -> dict[Subject, list[float]]:
-    """If a pod does not say when it was evicted, the creation of the workload's next pod does."""
+    """Workload → when kubelets evicted its pods, oldest first.
+
+    If a pod does not say when it was evicted, the creation of the workload's next pod does.
+    """
     affected = {pod.replica.workload for pod in pods if pod.was_evicted}
     times: dict[Subject, list[float]] = {}
     for workload, own in _by_workload(pod for pod in pods if pod.replica.workload in affected).items():
@@ -341,7 +355,7 @@ def _daemon_set(raw: Json) -> tuple[Workload, int, int] | None:
 
 
 def _by_workload(pods: Iterable[Pod]) -> defaultdict[Workload, list[Pod]]:
-    """Without the pods that are being deleted."""
+    """Group the pods by workload, without those that are being deleted."""
     by_workload = defaultdict(list)
     for pod in pods:
         if not pod.replica.terminating:

@@ -107,7 +107,10 @@ class Placement(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Snapshot:
-    """A subject that is absent lacks nothing, so a stored snapshot leaves out most healthy ones."""
+    """The state of a cluster's workloads and nodes at one moment.
+
+    A subject that is absent lacks nothing, so a stored snapshot leaves out most healthy ones.
+    """
 
     taken: float = 0
     """in seconds since 1970; 0 if unknown"""
