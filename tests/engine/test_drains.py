@@ -88,6 +88,19 @@ async def test_a_budget_that_allows_evictions_is_not_blamed_for_a_refusal() -> N
     assert reason == "too busy (PDB shop/duo allows an eviction now; trying again)"
 
 
+async def test_the_forecast_of_a_drain_names_both_budgets_of_a_pod() -> None:
+    operator = small()
+    _, second = add_workload(operator.model, "both", "w1", "w1")
+    second["metadata"]["labels"]["tier"] = "web"
+    add_budget(operator.model, "both", 1)
+    operator.model.store.add(BUDGETS, objects.budget("second", "shop", labels={"tier": "web"}, max_unavailable=1))
+    plan = await operator.plan(options=options())
+    with pytest.raises(StepError):
+        await operator.apply(plan)
+    named = {line.partition("PDBs ")[2].partition(":")[0] for line in lines_with(notes(operator), "both select")}
+    assert named == {f"both and second both select shop/{second['metadata']['name']}"}
+
+
 async def test_two_budgets_over_one_pod_end_the_drain_at_once() -> None:
     operator = small()
     add_workload(operator.model, "both", "w1")

@@ -126,7 +126,7 @@ def external_etcd(cluster: ModelCluster, node: Node) -> list[str]:
     up = node.name in cluster.etcd_members_up() if stacked else cluster.external_etcd_up
     address = "127.0.0.1" if stacked else "192.0.2.5"
     refused = f"curl: (7) Failed to connect to {address} port 2379: Connection refused"
-    version = str(etcd_version(stacked.image)) if stacked else "3.6.5"
+    version = ".".join(map(str, etcd_version(stacked.image))) if stacked else "3.6.5"
     lines = [
         f"endpoint https://{address}:2379",
         f"health {_json({'health': 'true', 'reason': ''}) if up else refused}",

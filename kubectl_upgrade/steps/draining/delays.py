@@ -40,10 +40,11 @@ def pods_by_budget(pods: Sequence[Json], matchers: Sequence[PdbMatcher]) -> dict
 def _budgets(selected: Mapping[PdbMatcher, Sequence[MovingPod]]) -> Iterator[str]:
     for matcher, pods in selected.items():
         budget = matcher.budget
-        twice = [str(pod) for pod in pods if len(pod.budgets) > 1]
+        twice = [pod for pod in pods if len(pod.budgets) > 1]
         if twice:
-            names = " and ".join(pods[0].budgets)
-            yield f"PDBs {names} both select {some_of(twice)}: the Eviction API never evicts such a pod"
+            names = " and ".join(twice[0].budgets)
+            alike = [str(pod) for pod in twice if pod.budgets == twice[0].budgets]
+            yield f"PDBs {names} both select {some_of(alike)}: the Eviction API never evicts such a pod"
             continue
         held = [str(pod) for pod in pods if budget.holds(pod)]
         if held:

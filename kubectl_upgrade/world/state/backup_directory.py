@@ -70,8 +70,7 @@ class NodeBackup:
         sums = {name: value for value, name in matches}
         if not set(_ALWAYS_THERE) <= sums.keys() <= set(BACKUP_PARTS):
             raise StepError(
-                f"{self.new(BACKUP_SUMS)}  lists {', '.join(sums) or 'no file'}; a backup has "
-                f"{', '.join(BACKUP_PARTS)}",
+                f"{self.new(BACKUP_SUMS)} lists {', '.join(sums) or 'no file'}; a backup has {', '.join(BACKUP_PARTS)}",
                 "inspect the backup on the node; to continue without the copy, omit --backup-to",
             )
         return sums
