@@ -21,6 +21,7 @@ is_saved() {
     [ -e "$backup/SHA256SUMS" ] && (cd "$backup" && sha256sum --check --strict --quiet SHA256SUMS)
 }
 
+# Rotate the on-demand backups, which have an `id`. For an upgrade's backup, print its checksums instead.
 finish() {
     if [ -n "$id" ]; then
         delete_older_backups "$backup" "$keep"
@@ -38,7 +39,7 @@ clean_up() {
     fi
 }
 
-# Only root may read the backup, also while it is written.
+# Create $partial, in which the backup is written before it gets its final name, $backup. Only root may read it, also meanwhile.
 make_directory() {
     { (umask 022 && mkdir -p "${backups%/*}") && mkdir -p "$backups"; } ||
         fail "cannot create $backups" "check whether its disk is full or read-only, then apply again"
@@ -87,8 +88,8 @@ fail_unless_forbidden() {
     fail "$why" "check that etcd at $etcd_url is healthy, then apply again"
 }
 
-# Twice the size of the database is needed, because kubeadm and the trial copy etcd's data too. Only the backup itself counts
-# against the kubelet's eviction threshold.
+# Fail unless there is space for twice the size of the database, because kubeadm and the trial copy etcd's data too. Only the backup
+# itself counts against the kubelet's eviction threshold. `status` has etcd's endpoint status.
 require_backup_space() {
     local size needed free prune="after an abort, \`kubectl upgrade-cp backups prune\` deletes older backups"
     if [ -n "$id" ]; then
@@ -103,7 +104,7 @@ require_backup_space() {
     has_free_space "$backups" $((needed - size)) "for a backup" || fail "$why" "free up space there, then apply again; $prune"
 }
 
-# A backup that replaces older ones must have the cluster's current data.
+# Fail if etcd has no leader, is corrupt, or is empty. A backup that replaces older ones must have the cluster's current data.
 require_sound_member() {
     local kept="so the existing backups were kept" diagnose="find the cause: kubectl upgrade-cp plan --repair -o FILE"
     if etcd_is_external; then
@@ -120,6 +121,7 @@ require_sound_member() {
     esac
 }
 
+# Take and verify the snapshot. Returns 1 and sets `why` if an external etcd forbids that.
 # The backup includes the binary that restores the snapshot: when etcd is down, its image may be gone and the registry unreachable.
 # It is always named etcdutl, so that the same commands restore every backup.
 save_snapshot() {
@@ -128,7 +130,7 @@ save_snapshot() {
         require_sound_member
     fi
     require_backup_space
-    # No time limit of etcdctl's own: it notices a member that dies, and a large database takes long.
+    # The time limit is generous: etcdctl notices a member that dies, and a large database takes long.
     output=$(etcdctl 3000 snapshot save "$partial/etcd.db") || fail_unless_forbidden "snapshot save" "$output" || return 1
     if ! etcdutl=$(find_etcdutl "$etcd_bin"); then
         snapshot_is_intact "$partial/etcd.db" || fail "the snapshot does not match its checksum" "apply again to take a new snapshot"
@@ -192,7 +194,8 @@ commit_backup() {
         rm -rf "$backup" && commit_file "$partial" "$backup") || fail_to_write "$backup"
 }
 
-# This runs in its own namespaces, and may be killed at any time.
+# Write the whole backup. The script runs itself again for this, with UPGRADE_CP_STAGE=save and in its own namespaces. That process
+# may be killed at any time.
 save_backup() {
     etcd_is_external || await_member
     make_directory

@@ -11,7 +11,7 @@ version=$1 previous=$2
 # how many images are looked up in their registries at once
 batch=8
 
-# A runtime that hangs must not keep this action running: the next one could not start.
+# The script runs itself again with a time limit, because a runtime that hangs would keep the next action from starting.
 if [ -z "${UPGRADE_CP_STAGE-}" ]; then
     UPGRADE_CP_STAGE=limited timeout -k 5 "$((90 * SLOWNESS))" /bin/sh "$0" "$@"
     code=$?
@@ -63,7 +63,9 @@ repositories() {
     grep -E '/(kube-[a-z-]+|etcd|coredns):' "$UPGRADE_CP_KEEP/images-$version" | while read -r image; do full_image_name "${image%:*}"; done
 }
 
-# judge_images USED: prefix each image on stdin with `used`, or with its pull_evidence.
+# judge_images USED: print each image on stdin with a verdict before it. That is `used` if it is in USED, the output of used_images.
+# Otherwise it is what pull_evidence learns from the registry: same, different, absent, guarded (needs credentials) or unknown. Only
+# an image with the verdict `same` can be pulled again, and may be removed. `silent` is set when no registry has answered so far.
 judge_images() {
     local image count=0 silent=''
     : >"$scratch/judged"

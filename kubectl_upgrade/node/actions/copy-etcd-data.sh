@@ -13,13 +13,15 @@ member_bytes=$(($(du -skL "$member_dir" 2>/dev/null | sum_lines) * 1024))
 # the exit code of replay_log if etcd rejects the data
 cannot_replay=3
 
+# unusable REASON: end the action successfully, with a warning and without a snapshot.
 unusable() {
     rm -f "$snapshot"
     warn "$1"
     exit 0
 }
 
-# require_not_killed PROGRAM EXIT_CODE: a signal, such as that of the OOM killer, says nothing about the data.
+# require_not_killed BINARY EXIT_CODE: return that code, but fail the action if it stands for a signal. A signal, such as that of
+# the OOM killer, says nothing about the data.
 require_not_killed() {
     [ "$2" -le 128 ] ||
         fail "$1 was killed by signal $(($2 - 128)) while it read the copy" "check this node's free memory and dmesg, then apply again"
@@ -31,6 +33,7 @@ is_consistent() {
     require_not_killed etcdutl "$?" && database_revision "$snapshot" >/dev/null
 }
 
+# Succeed once the etcd that replays the copy, whose PID is `replaying`, answers and has a leader. Exits if that process has.
 copy_answers() {
     if [ ! -e "/proc/$replaying/exe" ]; then
         wait "$replaying"
@@ -59,6 +62,8 @@ replay_log() {
     save_snapshot || fail "etcdctl snapshot save: $(last_line "$output")" "$fix_error_above"
 }
 
+# Make the snapshot from this node's member in the best way that works: ask the running member, replay a copy of its directory, or
+# copy its database file, which may lack the last writes.
 copy_member() {
     local error
     member_answers && save_snapshot && is_consistent && return

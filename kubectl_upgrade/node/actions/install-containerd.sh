@@ -12,7 +12,7 @@ include containerd-service cri etcd-quorum exchange-undo suspension
 
 exchange=$guard
 
-# The new files get the owner, mode and SELinux context of those that they replace.
+# Stage the new files beside those that they replace, with the same owner, mode and SELinux context.
 stage_files() {
     local file
     find "$new_files" -type f | while IFS= read -r file; do
@@ -24,7 +24,8 @@ stage_files() {
     prepare_exchange "$new_files"
 }
 
-# For a fault that shows only after the reboot, when repositories may no longer have the old package.
+# Save the old files in an archive, for a fault that shows only after the reboot, when repositories may no longer have the old
+# package.
 keep_old_files() {
     local saved=/var/backups/upgrade-cp-containerd.tar
     [ "$old_version" != "$version" ] || return 0
@@ -36,7 +37,8 @@ keep_old_files() {
     fi
 }
 
-# The new daemon has to do only what the old one can. Sets `pulls`.
+# Pull the pause image with the old daemon, or fail unless the node has it. `pulls` is set if the pull has worked, because the new
+# daemon is only required to do what the old one can.
 fetch_pause_image() {
     pulls=yes
     cri_pull "$pause" && return
@@ -45,7 +47,7 @@ fetch_pause_image() {
         fail "this node lacks the pause image $pause, and cannot pull it" "import it, or set sandbox_image, then apply again"
 }
 
-# Sets `images` and `runs_sandboxes`.
+# Record what the old daemon can do: set `images` to the IDs of its images, and `runs_sandboxes` if it can run a pod sandbox.
 take_baseline() {
     images=$(cri_image_ids)
     runs_sandboxes=yes
@@ -89,8 +91,9 @@ revert_and_fail() {
         "read journalctl -u containerd on this node; fix the cause and apply again, or run abort"
 }
 
-# A package replaces a configuration file that is unmodified or missing, and the config.toml in Docker's package disables CRI.
-# The new restore point therefore has the node's own file and the new binaries, which have passed their test.
+# Install the package, and undo its changes to the configuration file. A package replaces one that is unmodified or missing, and the
+# config.toml in Docker's package disables CRI. The restore point, which is the set of files that the guard would restore, is first
+# moved to the node's own configuration and the new binaries, which have passed their test.
 install_package_and_keep_config() {
     local config how=added
     config=$(readlink -m "$daemon_config")

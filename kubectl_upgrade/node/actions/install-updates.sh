@@ -27,6 +27,7 @@ left=$(pending_updates)
 [ -n "$left" ] || all_installed
 use_lists "$1"
 updates=$(list_updates "$1") || fail "$family cannot list the updates" "$fix_package_error"
+# Find packages that would change although they were not fetched. Both lists have lines `update NAME OLD_VERSION NEW_VERSION`.
 others=$(printf '%s\n' "$updates" | awk -v list="$record" '
     BEGIN { while ((getline line <list) > 0) { split(line, part, " "); fetched[part[2], part[4]] } }
     NF && $1 != "held" && !(($2, $4) in fetched) { printf "%s ", $2 }')

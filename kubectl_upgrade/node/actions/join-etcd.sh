@@ -33,7 +33,8 @@ find_new_member() {
     [ -n "$id" ] || fail "this node's new member was removed from etcd" "$fix_plan_again"
 }
 
-# A learner of an interrupted attempt may have acknowledged data that it no longer has, so it is replaced.
+# Add this node to the cluster as a learner. One from an interrupted attempt is replaced, because it may have acknowledged data that
+# it no longer has.
 add_learner() {
     find_own_member || return 1
     if is_voting_member; then
@@ -45,7 +46,8 @@ add_learner() {
     etcd_request 10 member add "$member_name" --learner --peer-urls "$peer_url"
 }
 
-# Set `output` to its status. etcdctl would wait longer and longer between its attempts to connect.
+# Succeed if this node's new member answers, and set `output` to its status or to the error. The port is tested first, because
+# etcdctl would wait longer and longer between its attempts to connect.
 own_member_answers() {
     local etcd_url="$own_url"
     if ! can_connect "${own_url#*://}"; then
@@ -55,7 +57,8 @@ own_member_answers() {
     etcd_request 10 endpoint status -w json
 }
 
-# has_caught_up_or_exited PID INDEX
+# has_caught_up_or_exited PID INDEX: succeed if the learner has exited, or has applied this Raft index. Only the latter sets
+# `received`.
 has_caught_up_or_exited() {
     [ -e "/proc/$1/exe" ] || return 0
     own_member_answers && [ "$(json_number raftAppliedIndex "$output" | grep . || echo 0)" -ge "$2" ] && received=yes
@@ -66,7 +69,8 @@ hash_at() {
     output=$(peer_curl "$1/members/hashkv" --max-time "$((seconds * SLOWNESS))" --request GET --data "{\"revision\":$2}")
 }
 
-# note_difference NAME: compare the hash in `output` with `own`. Returns 1 if a compaction in between has made them incomparable.
+# note_difference NAME: add NAME to `differing` if the hash in `output` is not the learner's, which is in `own`. Returns 1 if a
+# compaction in between has made them incomparable.
 note_difference() {
     [ "$(json_number compact_revision "$output")" = "$(json_number compact_revision "$own")" ] || return 1
     if [ "$(json_number hash "$output")" != "$(json_number hash "$own")" ]; then
@@ -94,6 +98,7 @@ compare_hashes() {
     done
 }
 
+# Fail, and remove the learner, if its data differs from another member's in two comparisons in a row.
 require_same_data() {
     local differing
     for _ in 1 2; do
@@ -106,6 +111,8 @@ require_same_data() {
         "to find the damaged member, $fix_plan_again"
 }
 
+# Add the learner, run it outside its pod until it has caught up and its data is verified, and stop it. Returns 1 if it has not
+# received the data.
 receive_data() {
     local members index pid started received=''
     make_empty_directory "$staging"
@@ -128,7 +135,8 @@ receive_data() {
     [ -n "$received" ]
 }
 
-# The leader would also promote a learner that has stopped, and with two members that would cost the quorum.
+# Make the learner a voting member, but only while it answers. The leader would also promote a learner that has stopped, and with
+# two members that would cost the quorum.
 promote() {
     find_new_member || return 1
     if ! is_voting_member; then

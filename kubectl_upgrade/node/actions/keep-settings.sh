@@ -7,6 +7,7 @@
 . "${0%/*}/../lib/action.sh"
 include render-manifests kubeadm-objects kept-settings kept-manifests saved-objects render-kubelet dropped-gates kubelet-edits
 
+# Regular expressions for the names of settings: the objects and static pods that may have some, and the settings that are refused.
 objects='deployments/coredns|daemonsets/kube-proxy|services/kube-dns|(configmaps|serviceaccounts)/(coredns|kube-proxy)'
 objects=$objects'|clusterroles/system:coredns|clusterrolebindings/(system:coredns|kubeadm:node-proxier)'
 objects=$objects'|(roles|rolebindings)/kube-proxy'
@@ -47,6 +48,7 @@ for setting; do
             continue
             ;;
     esac
+    # No setting matches the pattern `none`, so this fails with the usual message for an invalid argument.
     if echo "$setting" | grep -Exq "$never_kept"; then
         check_argument SETTING "$setting" none
     fi
@@ -71,6 +73,7 @@ if named "$objects" >"$kept_objects.names"; then
         fail "cannot compare the objects of CoreDNS and kube-proxy: $(tail -n 3 "$kept_objects.errors" | tr '\n' ' ')" \
             "fix that, then apply again; nothing was changed"
 fi
+# Keep the differences that the plan names. compare_objects starts each line with its type, and then the setting or the object.
 printf '%s\n' "$found" | awk '
     FILENAME == ARGV[1] { named[$0] = 1; next }
     ($1 ~ /^(lost|back)$/ && $2 in named) || ($1 == "absent" && ($2 "/absent") in named)

@@ -31,6 +31,7 @@ copy_tools() {
 }
 
 check_argument PURPOSE "${1-}" 'join|restore'
+# The script runs itself again: in a mount namespace for the images (`unshared`), and from there without a network (`isolated`).
 case ${UPGRADE_CP_STAGE-} in
     '') exec env UPGRADE_CP_STAGE=unshared unshare --mount --propagation slave /bin/sh "$0" "$@" ;;
     isolated)

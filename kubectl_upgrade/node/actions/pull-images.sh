@@ -61,7 +61,7 @@ configuration() {
     [ -z "$proxy_fields" ] || echo "proxy: {$proxy_fields}"
 }
 
-# Pull through the CRI, with the runtime's own mirrors, proxies and credentials.
+# Let kubeadm pull all images. It uses the CRI, and so the runtime's own mirrors, proxies and credentials.
 pull_all() {
     with_timeout 1500 "$kubeadm" config images pull --config "$config" >"$failed_pulls" 2>&1 </dev/null
 }
@@ -71,7 +71,8 @@ is_out_of_time() {
     [ $(($(seconds_since_boot) - pulling_since)) -ge $((840 * SLOWNESS)) ]
 }
 
-# pull_with_retries IMAGE: waiting does not help if the image or a login is missing.
+# pull_with_retries IMAGE: pull it, or append the error to $failed_pulls and return 1. Each retry uses up the first of `pauses`.
+# There is no retry if the image or a login is missing, because waiting would not help.
 pull_with_retries() {
     until pull_image "$1"; do
         if [ -z "$pauses" ] || is_out_of_time || grep -Eiq "$refusals|forbidden|not found|manifest unknown" "$pull_log"; then
@@ -98,6 +99,9 @@ pull_each() {
     return "$code"
 }
 
+# Pull the images in `missing`, and return 1 if that fails. A control plane normally lets kubeadm pull them, and falls back to
+# pulling them one by one. A worker needs only some images, so it starts with that; so does a node whose client is curl, or whose
+# kubelet has a separate image service. These fall back to kubeadm only if the runtime itself could not be asked.
 # shellcheck disable=SC2046,SC2086 # lists of words
 pull_missing() {
     local pulling_since
@@ -129,14 +133,15 @@ require_image_space() {
     require_free_space "$(image_directory)" $((kib << 10)) "to pull images"
 }
 
-# The images are the last download, so what is left has to suffice for the installation, unless that has begun.
+# Fail unless enough space is left to install the binaries, now that the images, the last download, are on the disk. The check is
+# skipped if the installation has begun.
 require_installation_space() {
     if [ ! -e "$UPGRADE_CP_KEEP/exchange/prepared" ] && [ -e "$UPGRADE_CP_KEEP/kubeadm" ]; then
         require_free_space "$(binary_directories | head -n 1)" $(($(installation_kib) << 10)) "to install $version"
     fi
 }
 
-# The fact prepared-images confirms these before the node is drained.
+# Record the images, so that the fact prepared-images can confirm that they are still there before the node is drained.
 record_prepared() {
     printf '%s\n' "$images" | save_state "prepared-images-$version-$etcd_tag" || exit 1
 }
@@ -157,6 +162,7 @@ why_not_pulled() {
     name=$(full_image_name "${1%:*}")
     hosts_roots=$(hosts_directories)
     export_runtime_proxies
+    # When it fails, registry_has sets `answer` to `absent`, or to `guarded` if the registry requires credentials.
     if registry_has "$name" "${1##*:}" 10; then
         echo unknown
         return
@@ -199,8 +205,9 @@ fail_to_pull() {
     esac
 }
 
-# After a pull has failed, fail unless the kubelet can pull the images that are still missing. On a control plane kubeadm needs them
-# itself, and pulls without the kubelet's login.
+# After a pull has failed, fail with the cause for the images that are still missing. The exception is a worker whose kubelet has
+# the required login: the action then ends with a warning. On a control plane, kubeadm needs the images itself, and lacks that
+# login.
 leave_to_kubelet_or_fail() {
     local image absent='' refused='' unknown='' left=''
     for image in $missing; do

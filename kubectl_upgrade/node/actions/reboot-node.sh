@@ -13,6 +13,7 @@ kubelet_seconds() {
 }
 
 check_argument WHEN "${1-}" 'needed|always'
+# The file boot-before is written at the end of this script. If it has another boot ID, the reboot has already happened.
 boot=$(cat /proc/sys/kernel/random/boot_id)
 if read -r boot_before kernel_before since services 2>/dev/null <"$UPGRADE_CP_KEEP/boot-before" && [ "$boot_before" != "$boot" ]; then
     report_kernel "$kernel_before" "$(uname -r)"

@@ -13,7 +13,8 @@ check_argument FAMILY "$2" '[a-z]+'
 can_revert=yes
 include_package_family "$2" || can_revert=no
 
-# restart [back]: returning to the previous kubelet is recovery, so the quorum guard does not apply.
+# restart [back]: restart the kubelet. If that recreates the static pods, first check that they can start again and that etcd keeps
+# its quorum. `back` is the return to the previous kubelet, which is recovery, so it skips these checks.
 restart() {
     systemctl daemon-reload || fail "systemctl daemon-reload failed" "$fix_error_above"
     if kubelet_keeps_static_pods; then
@@ -35,6 +36,8 @@ restart() {
     fi
 }
 
+# Stop the other containers of static pods while no kubelet runs, so that they do not run beside their new copies
+# (other-containers.sh).
 restart_without_overlap() {
     systemctl stop kubelet
     other_containers all | stop_containers

@@ -17,7 +17,8 @@ saved_setting() {
     sed -n 's,^[^ ]*/configmaps/kubeadm-config ,,p' "$extracted/$objects_file" | yaml_value - data/ClusterConfiguration | yaml_value - "$1"
 }
 
-# was_disabled OBJECT: v1beta3 has no such fields, so kubeadm ignores them there.
+# was_disabled OBJECT: succeed if it belongs to an add-on that the backup's ClusterConfiguration disables. v1beta3 has no such
+# fields, so kubeadm ignores them there.
 was_disabled() {
     local add_on
     case $1 in */coredns) add_on=dns ;; */kube-proxy) add_on=proxy ;; *) return 1 ;; esac
@@ -38,6 +39,7 @@ keep_replicas() {
 find_backup "$1"
 extract_backup "./$objects_file"
 await_apiserver
+# Each line of the file is an object's path in the API, and then its JSON.
 while read -r path object; do
     name=${path##*/kube-system/}
     if was_disabled "$name"; then

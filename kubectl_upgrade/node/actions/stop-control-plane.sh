@@ -5,6 +5,7 @@
 . "${0%/*}/../lib/action.sh"
 include component-processes repair repair-data repair-database repair-member
 
+# Succeed if the member has quorum, has the cluster's data, and has no CORRUPT alarm, which is number 2 in etcdctl's JSON.
 has_recovered() {
     member_is_healthy && ! member_is_empty && ! printf '%s' "$alarms" | grep -q '"alarm":2'
 }

@@ -17,7 +17,7 @@ keeps_working() {
     retry_for 4 0.2 "$@" && sleep 0.5 && "$@" && sleep 0.5 && "$@"
 }
 
-# no_pod WHY
+# no_pod WHY: record that no pod could be tested, report that as not tried, and end the action.
 no_pod() {
     printf 'pod %s\nkube-proxy %s\n' "$1" "$ip_families" | save_state pod-baseline || exit 1
     passed_baseline pod

@@ -16,7 +16,7 @@ refuse() {
         "$(joined_column 2 ';\n' "$1"). Then restart containerd, and prepare or apply again. To change a cgroup driver, runtime or snapshotter, drain the node first and reboot it afterwards"
 }
 
-# joined_column NUMBER SEPARATOR LINES
+# joined_column NUMBER SEPARATOR LINES: join the distinct values of this tab-separated column.
 joined_column() {
     printf '%s\n' "$3" | cut -f "$1" | awk -v separator="$2" '!seen[$0]++ { printf "%s%s", (NR > 1 ? separator : ""), $0 }'
 }
@@ -33,7 +33,7 @@ read_new_driver() {
     new_driver=$(effective_cgroup_driver)
 }
 
-# The driver for a daemon that cannot be started and asked.
+# Print the cgroup driver that follows from the configuration, for a daemon that cannot be started and asked.
 configured_driver() {
     case $version:$(setting new "cri.runtimes.$(setting new cri.default_runtime_name).options.[sS]ystemdCgroup") in
         1.*) kubelet_setting cgroupDriver cgroup-driver | grep . || echo cgroupfs ;;
@@ -42,6 +42,7 @@ configured_driver() {
     esac
 }
 
+# Start the new daemon in isolation, and set `new_driver` to its cgroup driver. Fails if it does not serve CRI.
 try_start() {
     local error fix="correct the setting that the error names"
     if in_trial "$new_files$daemon_binary" new none read_new_driver; then
@@ -62,6 +63,7 @@ refuse_pause_image() {
         "set sandbox_image = \"$old_pause\", or import the new image")"
 }
 
+# Let the new daemon pull the pause image. A failure counts only if the old daemon can pull it, or if the node would lack the image.
 try_pull() {
     local error
     if in_trial "$new_files$daemon_binary" new host retry_for 2 1 cri_pull "$pause"; then
@@ -79,7 +81,7 @@ try_pull() {
 
 begin_containerd_action "${1-}"
 unpack_release
-# for the staged files, and then for those of the package
+# Twice the size in bytes: for the staged files, and then for those of the package.
 require_free_space "${daemon_binary%/*}" $(($(du -sk "$new_files" | cut -f 1) << 11)) "to install containerd"
 read_both_settings
 case $daemon_version:$version in 1.*:2.*) refuse_removed_settings ;; esac

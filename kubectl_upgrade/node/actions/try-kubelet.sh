@@ -25,8 +25,9 @@ new_kubelet() {
     return 1
 }
 
-# Print the unit's arguments without the paths that the trial replaces. kubeadm removes --pod-infra-container-image from its own file,
-# and the upgrade removes the dropped feature gates.
+# Print the unit's arguments as lines `FILE<tab>ARGUMENT`, where FILE is the one that sets the argument, without the paths that the
+# trial replaces. From kubeadm's own file, it also omits --pod-infra-container-image and the dropped feature gates, as the upgrade
+# will. In awk, `skip` means that the next line is the value of an omitted flag that has no `=`.
 trial_args() {
     local gates dropping=''
     if gates=$(kubeadm_flag_gates "$flags_file") && has_dropped_gates "$gates"; then
@@ -47,7 +48,8 @@ trial_args() {
     '
 }
 
-# kubelet-config loses its dropped gates only after this trial. Those that the operator's patches set stay.
+# Remove the feature gates that the plan drops from $rendered, because kubelet-config loses them only after this trial. Those that
+# the operator's patches set stay.
 drop_rendered_gates() {
     local gate json
     [ -s "$dropped_gates" ] || return 0
@@ -94,7 +96,8 @@ render_configuration() {
     render_kubelet "$kubeadm" ${all_patches:+--patches "$all_patches"} >"$rendered"
 }
 
-# The client adds the changes that a dry run of kubeadm does not make: see differences/kubelet.py.
+# Report the kubelet's files as they are and as they will be. The client adds the changes that a dry run of kubeadm does not make:
+# see differences/kubelet.py.
 report_kubelet_files() {
     local file copy="$rendered.copy"
     for file in config.yaml kubeadm-flags.env instance-config.yaml; do
@@ -145,6 +148,7 @@ fi
 output=$(start_isolated_kubelet "$@")
 code=$?
 error=$(printf '%s\n' "$output" | grep -E '^(E[0-9]{4}|Error|panic|F[0-9]{4})' | tail -n 1 | strip_klog_header)
+# The kubelet has accepted its settings if it ran until the timeout (124), or failed only for lack of an API client or a runtime.
 case $code$error in
     124* | *"no client provided"* | *nobody.sock*)
         report_tried "the kubelet of $version accepts this node's flags and $tried"

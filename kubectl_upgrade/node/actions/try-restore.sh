@@ -27,7 +27,8 @@ fail_to_decrypt() {
         "add the keys from the time of the snapshot to the API server's --encryption-provider-config on every control plane"
 }
 
-# is_up COMPONENT CONDITION…
+# is_up COMPONENT CONDITION…: succeed if the condition, a command, does. Fails the action if the component has exited, or has logged
+# that it cannot decrypt or decode an object.
 is_up() {
     local component="$1" error
     shift
@@ -50,6 +51,8 @@ lasting_keys() {
     grep '^/' | grep -Ev "^$(registry_prefix)/(events|leases|masterleases|peerserverleases)/" | sort
 }
 
+# prepare_copy DATA: the second stage. Restore the snapshot, build the components' root file systems, and start the third stage. For
+# `older` data it also lists the live member's keys, to report what the restore would change.
 prepare_copy() {
     local component
     echo 1000 >/proc/self/oom_score_adj
@@ -98,6 +101,7 @@ require_this_cluster() {
     fi
 }
 
+# The third stage, in its own network namespace: start etcd and the API server, and check the data.
 run_components() {
     etcd_bin=$tools etcd_url=$(manifest_flag etcd advertise-client-urls | cut -d , -f 1)
     set_up_network

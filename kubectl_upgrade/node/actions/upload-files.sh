@@ -7,7 +7,7 @@
 . "${0%/*}/../lib/action.sh"
 include binary-location container-runtime containerd-settings free-space image-import registry-logins require-space uploads write-sizes
 
-# is_installed USE
+# is_installed USE: succeed if the node already has this image, or this revision of the package.
 is_installed() {
     local name="${1#*=}"
     case $1 in
@@ -27,7 +27,7 @@ is_uploaded() {
     [ -e "$uploads/$2" ] && printf '%s  %s\n' "$1" "$uploads/$2" | sha256sum --check --status
 }
 
-# save_list [FILE USE]…
+# save_list [FILE USE]…: validate the offered files, and write a line `SHA256 BYTES PATH USE` for each to $upload_list.
 save_list() {
     local list=''
     while [ "$#" -gt 0 ]; do
@@ -82,7 +82,8 @@ import_images() {
     done <"$upload_list"
 }
 
-# In a hop that workers skip, no later step would notice that this node cannot run the new kube-proxy. `hosts_roots` is for registry.sh.
+# Fail unless this node has the new kube-proxy image, or can pull it. In a hop that workers skip, no later step would notice that.
+# `hosts_roots` has the directories that configure registries, for registry.sh.
 require_kube_proxy() {
     local image hosts_roots
     hosts_roots=$(hosts_directories)

@@ -4,8 +4,9 @@ include etcd-member
 
 etcd_logs='/var/log/pods/kube-system_etcd-*/'
 
-# await_member [COMMAND…]: wait for this node's etcd member, and set `status` to its endpoint status. After a reboot it may start a minute
-# after the action. `why` is the start of an error message about that status. The command runs before each pause.
+# await_member [COMMAND…]: wait for this node's etcd member, and set `status` to the JSON of `etcdctl endpoint status`. After a
+# reboot, etcd may start a minute after the action. Fails the action after 100 attempts, or more on a slow node; COMMAND runs
+# between them. `why` names what was tried last, and `status` then has etcdctl's error, if it ran.
 # shellcheck disable=SC2120 # the command is optional
 await_member() {
     local attempts=0

@@ -42,8 +42,8 @@ END
     [ -n "$etcd_url" ]
 }
 
-# installed_etcd VERSION: print the directory on PATH that has etcd and etcdctl of that version's minor. Fails without one, or if
-# nothing restores a snapshot.
+# installed_etcd VERSION: print the directory of the etcd on PATH. Fails unless that has the same minor version, has etcdctl beside
+# it, and a binary that restores snapshots is available.
 installed_etcd() {
     local binary directory
     binary=$(command -v etcd) || return

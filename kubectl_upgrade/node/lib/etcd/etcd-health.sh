@@ -10,6 +10,7 @@ include common etcd-member
 etcd_health() {
     local url="$1" response
     shift
+    # Only a member with --enable-v2 answers this with "leaderInfo". Any other can safely be asked at /health. 28 is curl's timeout.
     response=$(etcd_curl "$url/v2/stats/self")
     case $?:$response in
         28:*)
@@ -31,7 +32,7 @@ etcd_health() {
     echo '{"health":"true","reason":""}'
 }
 
-# _v3_problem URL: print nothing if the member has a leader and no alarm, and serves a linearizable read.
+# _v3_problem URL: print why the member is unhealthy, or nothing if it has a leader and no alarm, and serves a linearizable read.
 _v3_problem() {
     local response
     response=$(etcd_curl "$1/v3/maintenance/status" --data '{}')
@@ -49,8 +50,8 @@ _v3_problem() {
     esac
 }
 
-# _problem_in_metrics URL: for a member whose gateway to the v3 API is turned off, or refuses the client certificate. The metrics
-# do not show alarms.
+# _problem_in_metrics URL: print an error unless the member's metrics show that it has a leader. This is for a member whose gateway
+# to the v3 API is turned off, or refuses the client certificate. The metrics do not show alarms.
 _problem_in_metrics() {
     etcd_curl "$1/metrics" | awk '
         /^curl: / { error = $0 }

@@ -10,6 +10,7 @@ _start_time() {
 }
 
 # Print the ID of the member that should lead: the one that started last, because it will be stopped last.
+# awk selects the other voting members from lines of the form `ID, started, NAME, PEER_URLS, CLIENT_URLS, IS_LEARNER`.
 _next_leader() {
     local id address began
     etcdctl 5 member list -w simple |
@@ -22,8 +23,8 @@ _next_leader() {
         done | sort -gr | sed -n '1s/.* //p'
 }
 
-# Best effort: if this fails, etcd elects a leader itself. Runs in a subshell, because find_member sets variables that
-# callers use for something else.
+# If this node's member is the leader, make another one the leader. If that fails, etcd elects one itself. Runs in a subshell,
+# because find_member sets variables that callers use for something else.
 transfer_leadership() (
     find_member || exit 0
     own_status=$(etcdctl 5 endpoint status -w json) || exit 0

@@ -3,7 +3,8 @@
 include common static-pod time-limits
 
 etcd_manifest=$manifests/etcd.yaml
-# What `etcdctl` and `query_member` connect with. etcd-external.sh points them at an external etcd instead.
+# The functions `etcdctl` and `query_member` connect with these variables. find_member sets the first two: the member's client URL,
+# and the directory that has etcdctl. etcd-external.sh points them at an external etcd instead.
 etcd_url='' etcd_bin=''
 etcd_ca=$(certificates_directory)/etcd/ca.crt
 etcd_cert=${etcd_ca%/*}/healthcheck-client.crt
@@ -17,7 +18,8 @@ etcd_processes() {
     done
 }
 
-# etcd_option PROCESS NAME: print the value with which that etcd was started. A flag overrides the environment.
+# etcd_option PROCESS NAME: print the value of an option of the etcd whose directory is PROCESS (/proc/PID). For data-dir, that is
+# the last of ETCD_DATA_DIR=VALUE, --data-dir=VALUE and --data-dir VALUE, so a flag overrides the environment.
 etcd_option() {
     cat "$1/environ" "$1/cmdline" 2>/dev/null | tr '\0' '\n' | awk -v name="$2" '
         BEGIN { variable = "ETCD_" toupper(name); gsub(/-/, "_", variable) }
@@ -38,8 +40,11 @@ _etcdctl_directory() {
     echo "$1/root/usr/local/bin"
 }
 
-# Set `member` (/proc/PID), `etcd_url` and `etcd_bin`; or set `why` and return 1. Other etcds may run on the node, and any pod can
-# name a process etcd. Its etcdctl runs as root, so the process must match the manifest's address and user.
+# Find the process of kubeadm's etcd on this node. Sets `member` to its /proc/PID, `etcd_url` to its first client URL, and
+# `etcd_bin` to the directory in its container that has etcdctl. Otherwise returns 1, with the reason in `why`, which is overwritten
+# on success too.
+# Other etcds may run on the node, and any pod can name a process etcd. We run that etcdctl as root, so the process must match the
+# manifest's address and user.
 find_member() {
     local process user advertised
     member=
@@ -53,6 +58,7 @@ find_member() {
     for process in $(etcd_processes); do
         advertised=$(etcd_option "$process" advertise-client-urls)
         [ "${advertised%%,*}" = "$etcd_url" ] || continue
+        # Compare the real, effective and saved user ID.
         [ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "$process/status" 2>/dev/null)" = "${user:-0} ${user:-0} ${user:-0}" ] || continue
         why="two etcd processes advertise $etcd_url"
         [ -z "$member" ] || return 1
@@ -64,7 +70,8 @@ find_member() {
     [ -n "$member" ]
 }
 
-# etcdctl SECONDS ARGUMENT…: it is killed shortly after its own timeout, which has the better error message.
+# etcdctl SECONDS ARGUMENT…: run etcdctl against `etcd_url`, with its errors on stdout. It is killed only shortly after its own
+# timeout of SECONDS, which has the better error message.
 etcdctl() {
     local seconds="$1"
     shift
@@ -88,7 +95,7 @@ query_member() {
     response=$(etcd_curl "$@" --fail) && printf '%s\n' "$response"
 }
 
-# json_number KEY TEXT
+# json_number KEY TEXT: print the number after "KEY": in compact JSON, or nothing. If a line has the key twice, the last one counts.
 json_number() {
     printf '%s' "$2" | sed -n "s/.*\"$1\":\([0-9][0-9]*\).*/\1/p" | head -n 1
 }

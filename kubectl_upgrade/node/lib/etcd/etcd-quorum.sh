@@ -10,7 +10,8 @@ _quorum_risk="etcd would lose its quorum without this node"
 _list_other_members() {
     local listed
     if listed=$(etcdctl 5 member list -w simple) && printf '%s' "$listed" | grep -q ', started, '; then
-        # A member that has never started counts for the quorum, but has no client URL yet.
+        # A line of the list is `ID, started|unstarted, NAME, PEER_URLS, CLIENT_URLS, IS_LEARNER`. A member that has never started
+        # counts for the quorum, but has no client URL yet, so it is listed as unstarted:ID.
         other_member_urls=$(printf '%s\n' "$listed" | awk -F ', ' -v own="$etcd_url" '
             $NF != "false" { next }
             $2 == "unstarted" { print "unstarted:" $1 }
@@ -21,19 +22,20 @@ _list_other_members() {
     fi
 }
 
-# This request is answered from the member's local state, so it needs no leader. --initial-cluster would not do: on the first
-# control plane it names one member forever.
+# Succeed if the cluster has one member. This request is answered from the member's local state, so it needs no leader.
+# --initial-cluster would not do: on the first control plane it names one member forever.
 _is_only_member() {
     [ "$(query_member "$etcd_url/v3/cluster/member/list" --data '{}' | grep -o '"peerURLs"' | wc -l)" = 1 ]
 }
 
-# _answers URL PATH
+# _answers URL health|version: succeed if the member at URL answers this request successfully.
 _answers() {
     if [ "$2" = health ]; then etcd_health "$1" --fail; else query_member "$1/$2"; fi
 }
 
-# missing_for_quorum PATH OWN MEMBER…: print the members that do not answer PATH, if those that answer are not a majority together with
-# this node's OWN member (1, or 0 while it is stopped). At `health` a member answers if it has a leader, at `version` if it runs.
+# missing_for_quorum health|version OWN URL…: ask the other members at these URLs. Print nothing if a majority is up, and otherwise
+# the URLs that do not answer. OWN is 1 to count this node's member as up, or 0 to count it as stopped. With `health`, a member is
+# up if it has a leader; with `version`, if it runs at all.
 missing_for_quorum() {
     local path="$1" answering="$2" members=1 silent='' other
     shift 2
@@ -50,6 +52,7 @@ missing_for_quorum() {
     fi
 }
 
+# Succeed if stopping kubeadm's member on this node would not cost etcd its quorum. Otherwise `risk` has the reason.
 _quorum_holds_now() {
     local missing
     other_member_urls=
@@ -67,6 +70,7 @@ _quorum_holds_now() {
     [ -z "$missing" ]
 }
 
+# The same for each member on this node that kubeadm does not manage. A cluster of one member has no quorum to protect.
 _service_quorum_holds_now() {
     local process peers voting unhealthy url
     for process in $(etcd_services); do
@@ -80,7 +84,8 @@ _service_quorum_holds_now() {
     done
 }
 
-# May this node's stacked member be stopped? 15 s cover a leader election. Sets `other_member_urls`, and `risk` if it may not.
+# Succeed if this node's stacked member may be stopped. It retries for 15 s, which covers a leader election. Sets
+# `other_member_urls` to the client URLs of the other voting members, and `risk` to the reason for a refusal.
 quorum_holds() {
     retry_for 15 0.5 _quorum_holds_now
 }
@@ -90,6 +95,7 @@ service_quorum_holds() {
     retry_for 15 0.5 _service_quorum_holds_now
 }
 
+# _services_are_healthy COUNT: succeed if at least COUNT members that run as services on this node are healthy.
 _services_are_healthy() {
     local process healthy=0
     for process in $(etcd_services); do

@@ -3,7 +3,8 @@
 
 include etcd-member
 
-# Print /proc/PID of each. Processes of users' sessions and of pods that a drain moves do not count, nor do etcd's proxies.
+# Print /proc/PID of each such member; the functions below take that as PROCESS. Processes of users' sessions and of pods that a
+# drain moves do not count, nor do etcd's proxies.
 etcd_services() {
     # shellcheck disable=SC2034 # keeps find_member from changing those of the caller
     local process member why etcd_url etcd_bin static_pods=yes
@@ -59,10 +60,12 @@ _query_peer() {
 
 # voting_peers PROCESS: print the peer URL of every voting member of its cluster, its own too; nothing if it does not answer.
 voting_peers() {
+    # The response is [{"id":1,"peerURLs":["https://192.0.2.11:2380"],…},…]. tr puts each member on its own line.
     _query_peer "$1" "$(service_url "$1")/members" | tr '}' '\n' | sed -n '/"isLearner":true/d; s/.*"peerURLs":\["\([^"]*\)".*/\1/p'
 }
 
-# peer_is_healthy PROCESS URL: members poll this path of each other. It does a linearizable read, as /health does.
+# peer_is_healthy PROCESS URL: succeed if the member at this peer URL is healthy. Members poll this path on each other, and it does
+# a linearizable read, as /health does.
 peer_is_healthy() {
     _query_peer "$1" "$2/downgrade/enabled" >/dev/null
 }

@@ -16,8 +16,9 @@ _etcd_images() {
     done
 }
 
-# find_etcd_tools MOUNT_POINT: after find_external_member, set `etcd_bin`; or set `why` and return 1. Installed binaries are
-# preferred. An image is mounted, so call this in a mount namespace of the action's own, and release_images at the end.
+# find_etcd_tools MOUNT_POINT: set `etcd_bin` to a directory with etcd's binaries for `etcd_version`, which find_external_member has
+# set; or set `why` and return 1. Installed binaries are preferred. Otherwise an image is mounted at MOUNT_POINT, so call this in
+# the action's own mount namespace, and call release_images at the end. pull_image writes its output to the file `pull_log`.
 # shellcheck disable=SC2034 # `why` is for the caller
 find_etcd_tools() {
     local images image obtain output pull_log=/dev/null unusable=''
@@ -27,6 +28,7 @@ find_etcd_tools() {
         return 1
     fi
     images=$(_etcd_images)
+    # First try the images that are on the node already, and only then pull one.
     for obtain in can_mount_image pull_image; do
         for image in $images; do
             "$obtain" "$image" || continue

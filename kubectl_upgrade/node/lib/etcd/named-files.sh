@@ -8,6 +8,8 @@ archive_named_files() {
     archived=$(tar --list --quoting-style=literal --file "$archive") || fail "cannot read $archive" "$fix_error_above"
     for component in $all_components; do
         pod=$(static_pod "$manifests/$component.yaml" "$component")
+        # Each line is a flag and the path that it names inside the container, such as `--tls-cert-file
+        # /etc/kubernetes/pki/apiserver.crt`.
         while read -r flag named; do
             [ -n "$flag" ] || continue
             path=$(printf '%s\n' "$pod" | host_path_in_pod "$named")
@@ -22,12 +24,13 @@ END
     done
 }
 
-# _archive_file PATH: a symbolic link is saved with its target. The target's directory is saved without its other files, because its
-# mode may be all that protects a key.
+# _archive_file PATH: append the file to `archive`, unless `archived`, the list of its entries, has it. A symbolic link is saved
+# with its target. The target's directory is saved without its other files, because its mode may be all that protects a key.
 _archive_file() {
     local target entry
     target=$(readlink -f "$1")
     for entry in "${target%/*}/" "$target" "$(readlink -f "${1%/*}/")/${1##*/}"; do
+        # Remove leading slashes, as tar does.
         entry=${entry#"${entry%%[!/]*}"}
         if [ -z "$entry" ] || printf '%s\n' "$archived" | grep -Fxq -e "$entry"; then
             continue

@@ -6,9 +6,11 @@ mark_on_demand() {
     { echo rotated >"$1/.on-demand" && flush "$1/.on-demand" "$1"; } || fail_to_write "$1"
 }
 
-# _rotated_backups PARENT: print their directories, the newest first. A backup that the operator has renamed is left out.
+# _rotated_backups PARENT: print the directories of the backups that may be replaced, the newest first. A backup that the operator
+# has renamed is left out.
 _rotated_backups() {
     local name
+    # sed takes the directory's name from a line such as `1767225600.5 1a2b3c4d-v1.34.3/.on-demand`. The name may end with .partial.
     find "$1" -mindepth 2 -maxdepth 2 -name .on-demand -printf '%T@ %P\n' | sort -rn |
         sed -En "s#^[^ ]+ ([0-9a-f]{8}-v$version_pattern(\\.partial)?)/\\.on-demand\$#\\1#p" |
         while read -r name; do
@@ -25,7 +27,7 @@ _delete_backup() {
     info "deleted: $1"
 }
 
-# delete_interrupted_backups PARENT
+# delete_interrupted_backups PARENT: delete those of them that were not completely written, or not completely deleted.
 delete_interrupted_backups() {
     local directory
     for directory in $(_rotated_backups "$1"); do

@@ -3,12 +3,14 @@
 
 include repair-member kubelet-config
 
-# _copies_in DIRECTORY TYPE PATTERN NAME: print `NAME PATH` for the entries that match PATTERN. NAME may refer to its groups.
+# _copies_in DIRECTORY TYPE PATTERN NAME: print `NAME PATH` for each entry of this type (f or d) whose name matches PATTERN, an
+# extended regular expression. NAME may refer to its groups.
 _copies_in() {
     find "$1/" -mindepth 1 -maxdepth 1 -type "$2" ! -name '*[!A-Za-z0-9.-]*' 2>/dev/null | sed -En "s,^.*/$3\$,$4 &,p"
 }
 
-# Print `NAME PATH` for each file or directory. Those that one step of a repair has saved have the same name.
+# Print `NAME PATH` for each copy. Those that one step of a repair has saved have the same name. For example:
+#   repair-etcd-20260102T030405 /var/lib/etcd/member.before-repair-20260102T030405
 repair_copies() {
     local data_dir member_dir peer_url member_name directory
     if read_etcd_manifest 2>/dev/null; then

@@ -1,7 +1,8 @@
 # Replace the data of this node's etcd member.
 #
-# kubeadm's manifest makes a member without data found a new, empty cluster. So the new data is completed next to the old data, and
-# both are renamed only while the kubelet is held, which lasts through a reboot. The manifest is never changed.
+# With kubeadm's manifest, a member that starts without data creates a new, empty cluster. So the new data is completed in $staging,
+# next to the old data, and both are renamed only while a systemd drop-in, $kubelet_hold, keeps the kubelet from starting, even
+# after a reboot. The manifest is never changed. Loading this file sets `data_dir`, `member_name` and `peer_url` from it.
 
 include etcd-member repair repair-database repair-member repair-ports
 
@@ -11,30 +12,34 @@ snapshot=$UPGRADE_CP_KEEP/snapshot.db
 require_etcd_manifest
 staging=$data_dir/upgrade-cp-new
 
-# on_node SETTING: print a flag or variable of etcd's manifest, with the node's path instead of the container's.
+# on_node SETTING: print a setting of etcd's manifest (--NAME=VALUE, NAME=VALUE or VALUE), with a path in the container replaced by
+# the same file's path on the node.
 on_node() {
     local value="${1#*=}" path=''
     case $value in /*) path=$(host_path etcd "$value") ;; esac
     printf '%s\n' "${1%"$value"}${path:-$value}"
 }
 
-# exec_etcd --NAME=VALUE…: become etcd, with the flags and the environment of its manifest. These flags override both.
+# exec_etcd --NAME=VALUE…: replace this shell with etcd, with the flags and the environment of its manifest. These flags override
+# both.
 exec_etcd() {
     local word extra overridden
     set -- "$@" --log-outputs=stderr --enable-log-rotation=false
     extra=$#
-    # etcd refuses to start if a setting is both a flag and a variable.
+    # etcd refuses to start if a setting is both a flag and a variable. So turn each --data-dir=… into the pattern ^ETCD_DATA_DIR=,
+    # with which those variables are omitted below.
     overridden=$(printf '%s\n' "$@" | sed 's/^--/^ETCD_/; s/=.*/=/' | tr 'a-z-' 'A-Z_')
     set -- "$@" "$tools/etcd"
     while IFS= read -r word; do set -- "$@" "$(on_node "$word")"; done <<WORDS
 $(manifest_value etcd word | sed 1d)
 WORDS
+    # Move our own flags from the start of the list to its end, where they override those of the manifest.
     while [ "$extra" -gt 0 ]; do
         set -- "$@" "$1"
         shift
         extra=$((extra - 1))
     done
-    # Not as arguments of env, which audit logs record.
+    # Export the variables instead of passing them to env, whose arguments would appear in audit logs.
     while IFS= read -r word; do [ -z "$word" ] || export "${word?}"; done <<VARIABLES
 $(manifest_environment etcd | grep -v -e "$overridden" | while IFS= read -r word; do on_node "$word"; done)
 VARIABLES
@@ -71,6 +76,8 @@ restore_snapshot() {
         fail "the restored data does not have the revision $2" "use an image of etcd 3.5.10 or later, then $fix_plan_again"
 }
 
+# Succeed if no etcd process is found, and nothing holds the lock on its database. find_member also fails if it finds two processes,
+# but then leaves `member` set.
 etcd_is_stopped() {
     ! find_member && [ -z "$member" ] && { [ ! -e "$data_dir/member/snap/db" ] || flock -n "$data_dir/member/snap/db" true; }
 }
@@ -85,7 +92,7 @@ is_staged() {
     [ -e "$UPGRADE_CP_KEEP/data-staged" ]
 }
 
-# Call when $staging/member is complete. From then on, a new attempt only finishes the replacement.
+# Flush the new data to disk, and record that it is complete. From then on, a new attempt only finishes the replacement.
 mark_staged() {
     local user
     user=$(manifest_value etcd user)
@@ -97,6 +104,8 @@ mark_staged() {
     save_state data-staged </dev/null
 }
 
+# Rename the old data to member.before-repair-TIME, move the new data into place, and start the kubelet. It is safe to call this
+# again.
 start_with_staged_data() {
     local old
     if [ -e "$staging/member" ]; then

@@ -10,7 +10,7 @@ read_database() {
     _read_pages "$1" || _read_pages "$1" || _read_pages "$1"
 }
 
-# database_revision FILE
+# database_revision FILE: print its revision, or return 1.
 database_revision() {
     read_database "$1" | sed -n 's/^revision //p' | grep .
 }
@@ -24,6 +24,9 @@ last_write() {
 # read_identity MEMBER_DIRECTORY: print `member-id ID` and `cluster-id ID`. They are in the second record of each write-ahead log.
 read_identity() {
     set -- "$1"/wal/*.wal
+    # A record is a length of 8 bytes, and then a protobuf message that is padded to a multiple of 8. Its fields have the tags 8
+    # (type, which is 1 for metadata), 16 (CRC) and 26 (data). The data has the tags 8 (member ID) and 16 (cluster ID). `at` is the
+    # read position.
     od -An -v -tu1 -N 96 "$1" 2>/dev/null | awk '
         # A varint has more bits than a number in awk, so it is converted four bits at a time.
         function varint(    hex, value, bits) {
@@ -44,8 +47,20 @@ read_identity() {
     '
 }
 
+# _read_pages FILE [lease]: print what read_database describes; with `lease`, the time for last_write. Returns 1 if the file is
+# damaged.
+#
+# A bucket is a B+tree of pages. etcd has the buckets `key` (whose keys start with a big-endian revision of 8 bytes), `members` (ID
+# to JSON) and `members_removed`. These are the offsets in bytes that are used, with little-endian numbers:
+#   page             0 its ID, 8 its kind (1 branch, 2 leaf), 10 the number of elements, 16 the elements, of 16 bytes each
+#   branch element   8 the ID of the child page
+#   leaf element     4 the distance to its key, 8 the key's size, 12 the size of the value, which follows the key
+#   bucket header    0 the ID of its root page, or 0 if that page follows inline, at 16
+#   meta             0 magic, 8 page size, 16 the root bucket's header, 40 the number of pages, 48 transaction ID
+# The meta structure follows the page header in pages 0 and 1. The awk functions pass positions as offsets in the file.
 _read_pages() {
     DATABASE=$1 awk -v wanted="${2-}" -v size="$(stat -L -c %s "$1")" '
+        # Return one byte of the file, which is read through od in blocks of 4096 that are cached.
         function byte(offset,    block, command, line, count, values, i, filled) {
             if (offset >= size + 0 || ++reads > 1000000) exit 1
             block = int(offset / 4096)
@@ -80,12 +95,14 @@ _read_pages() {
                 else found[text(key_of(element), number(element + 8, 4))] = element
             }
         }
+        # Return a string field of this JSON, or the first string of a list; "-" if it is missing or empty.
         function field(json, name) {
             if (!sub(".*\"" name "\":\\[?\"", "", json)) return "-"
             sub(/".*/, "", json)
             return json == "" ? "-" : json
         }
-        # The field renewTime: the tag 34, a length, the tag 8, five bytes of seconds, and the tag 16. It is the last such field.
+        # Return the renewTime of a record that is a Lease, in seconds since 1970. In protobuf, it is the last occurrence of: the
+        # tag 34, a length, the tag 8, five bytes of seconds, and the tag 16.
         function renew_time(start, width,    at, i, seconds) {
             if (width < 64 || !index(text(start, 64), "/leases/")) return 0
             for (at = start + width - 9; at > start; at--) {
@@ -94,6 +111,7 @@ _read_pages() {
                 return seconds
             }
         }
+        # Search at most 300 elements, from the newest revision backwards, and return the renewTime of the first Lease.
         function newest_lease(start, depth,    i, element, seconds) {
             for (i = number(start + 10, 2) - 1; i >= 0 && !seconds; i--) {
                 if (depth > 16 || ++records > 300) exit 1

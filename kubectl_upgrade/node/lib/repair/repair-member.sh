@@ -5,7 +5,8 @@ include etcd-member repair-database error-logs component-processes common static
 # While this drop-in exists, the kubelet does not start, and so neither does etcd.
 kubelet_hold=/etc/systemd/system/kubelet.service.d/99-upgrade-cp-repair.conf
 
-# Set `data_dir` to etcd's data directory on the node, `member_dir` to its data, and `peer_url` and `member_name`.
+# Set `data_dir` to etcd's data directory on the node, `member_dir` to the directory in it that has the data, and `peer_url` and
+# `member_name`. Returns 1 if the manifest lacks one of them.
 # shellcheck disable=SC2034 # for the caller
 read_etcd_manifest() {
     peer_url=$(manifest_flag etcd initial-advertise-peer-urls)
@@ -41,8 +42,8 @@ member_answers() {
     fi
 }
 
-# After member_answers: set `alarms`. That request goes through Raft, and unlike a read or a write it works during any alarm. On
-# failure, `why` has the reason.
+# Succeed if the member has quorum; call member_answers first. It lists the alarms, into `alarms`, because that request goes through
+# Raft, and unlike a read or a write it works during any alarm. On failure, `why` has the reason.
 # shellcheck disable=SC2034 # `why` is for the caller
 member_has_quorum() {
     why="etcd has no leader"
@@ -74,7 +75,8 @@ member_is_empty() {
     done
 }
 
-# Print the members like read_database. This needs quorum.
+# Print `member ID IS_LEARNER PEER_URL NAME` for each member, as read_database does. This needs quorum. etcdctl prints `ID, STATUS,
+# NAME, PEER_URLS, CLIENT_URLS, IS_LEARNER`.
 list_members() {
     local output
     output=$(etcdctl 6 member list) || return 1
@@ -97,7 +99,7 @@ connection_state() {
     esac
 }
 
-# Given a member list on stdin, print the peer URLs at which something listens.
+# Read the output of list_members or read_database, and print the peer URLs at which something listens.
 listening_peers() (
     while read -r kind _ _ url _; do
         case $kind:$url in member:http://* | member:https://*) ;; *) continue ;; esac

@@ -7,7 +7,8 @@ listen_urls() {
     manifest_flag etcd "listen-$1-urls" | tr ',' '\n' | grep -E '^https?://'
 }
 
-# can_connect HOST:PORT: if not, set `why`. The server need not answer, because etcd 3.5 does not until it has quorum.
+# can_connect HOST:PORT: succeed if a TCP connection is established, which curl shows by a connect time above zero. Otherwise `why`
+# has the error. The server need not answer, because etcd 3.5 does not until it has quorum.
 can_connect() {
     local output
     output=$(curl -q --silent --show-error --globoff --noproxy '*' --max-time "$((3 * SLOWNESS))" --output /dev/null \

@@ -29,7 +29,9 @@ require_replaceable_data() {
         fail "the kubelet is masked, so the repair could not start it" "run systemctl unmask kubelet without starting it, then apply again"
 }
 
-# require_files COMPONENT IMAGE_ROOT: a component that is running does not notice that one of its files has been deleted.
+# require_files COMPONENT IMAGE_ROOT: fail if a hostPath volume of the component is missing, or a file that its settings name is
+# neither in its image, which is mounted at IMAGE_ROOT, nor in a volume. A running component does not notice that a file has been
+# deleted.
 require_files() {
     local type path name
     while read -r _ type path; do
@@ -49,7 +51,8 @@ $({ manifest_value "$1" word && manifest_environment "$1" | grep ^ETCD_; } |
 SETTINGS
 }
 
-# is_in_volume COMPONENT PATH: another container may fill a volume that is not a hostPath, so any path in one counts.
+# is_in_volume COMPONENT PATH: succeed if this path of the container exists in a hostPath volume. Any path in another kind of volume
+# counts too, because another container may fill that.
 is_in_volume() {
     local path
     path=$(host_path "$1" "$2")
@@ -61,7 +64,8 @@ is_in_volume() {
     fi
 }
 
-# require_apiserver_flags IMAGE_ROOT BINARY: --version exits after the other flags have been parsed.
+# require_apiserver_flags IMAGE_ROOT BINARY: fail if the API server rejects the flags in its manifest. It is run with them and with
+# --version, which makes it exit once it has parsed them.
 require_apiserver_flags() {
     local word output
     manifest_value kube-apiserver word | head -n 1 | grep -Eq '(^|/)kube-apiserver$' || return 0
@@ -75,7 +79,7 @@ WORDS
             "$fix_manifest"
 }
 
-# is_free_or_etcd URL
+# is_free_or_etcd URL: succeed if nothing listens there, or if an etcd runs on this node.
 is_free_or_etcd() {
     ! can_connect "${1#*://}" || [ -n "$(etcd_processes)" ]
 }
@@ -89,7 +93,9 @@ require_free_ports() {
     done
 }
 
-# serves KIND ADVERTISED_URL: the certificate has to be valid for the advertised host, which may be a name or a translated address.
+# serves client|peer ADVERTISED_URL: succeed if the test etcd, whose PID is `empty_etcd`, answers. It connects to the listen
+# address, but verifies the certificate for the advertised host, which may be a name or a translated address. Fails the action if
+# etcd has exited or the certificate is not trusted. Otherwise returns 1, with curl's error in `output`.
 serves() {
     local url
     url=$({ listen_urls "$1" && listen_urls "$1-http"; } | tail -n 1)

@@ -9,7 +9,7 @@ repair_records=/var/backups/upgrade-cp-repair fix_plan_again="create a new plan:
 # shellcheck disable=SC2034
 node_name_pattern='[a-z0-9][a-z0-9.-]{0,252}'
 
-# An interrupted upgrade restores its old files when the kubelet next starts. Do that first, so that it cannot undo the repair.
+# Restore the old files of an interrupted upgrade. The kubelet's next start would do that anyway, and could then undo the repair.
 settle_interrupted_upgrade() {
     local script
     for script in "${UPGRADE_CP_KEEP%/*}"/keep-*/exchange/put-back.sh; do
@@ -31,6 +31,7 @@ member_is_healthy() {
     member_answers && member_has_quorum
 }
 
+# Wait until this node's etcd member is healthy, or fail the action. A larger database gets more time.
 await_quorum() {
     local seconds
     read_etcd_manifest

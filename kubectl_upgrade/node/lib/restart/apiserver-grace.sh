@@ -4,10 +4,10 @@
 
 include exchange-undo static-pod
 
-# the PID of an API server that gets its second SIGTERM from requests-in-flight.sh
+# The PID of an API server for which requests-in-flight.sh sends the second SIGTERM, so that stop_apiserver must not. Usually empty.
 awaited_apiserver=
 
-# process_flag PID NAME
+# process_flag PID NAME: print the value of --NAME on the command line of this process.
 process_flag() {
     tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | flag_value "$2"
 }
@@ -16,11 +16,12 @@ process_flag() {
 pids_listening() {
     local sockets
     sockets=$(ss -Hltnp "sport = :$2" 2>/dev/null) || return 1
+    # ss shortens the name to 15 characters: LISTEN 0 4096 *:6443 *:* users:(("kube-apiserver",pid=1234,fd=3))
     printf '%s\n' "$sockets" | sed -n "s/.*(\"$(printf '%.15s' "$1")\",pid=\([0-9]*\),.*/\1/p" | sort -u
 }
 
-# find_apiserver [PID]: set `apiserver_port`, `apiserver_pid` and its start time `apiserver_start`; by default of the one that
-# listens. Returns 1, after printing the reason, if it must get its whole grace period.
+# find_apiserver [PID]: succeed if the API server's shutdown may be shortened, and set `apiserver_port`, `apiserver_pid` and its
+# start time `apiserver_start`. PID defaults to the process that listens on the port. Otherwise print the reason, and return 1.
 find_apiserver() {
     local reason
     apiserver_port=$(manifest_flag kube-apiserver secure-port | grep -Ex '[0-9]{1,5}')
@@ -42,12 +43,14 @@ find_apiserver() {
     return 1
 }
 
+# Print the terminationGracePeriodSeconds of the API server's pod.
 apiserver_grace_period() {
     manifest_value kube-apiserver grace | grep -Ex '[0-9]{1,6}' || echo 30
 }
 
 # shutdown_delay PID: print its --shutdown-delay-duration, such as 1m10s, in whole seconds.
 shutdown_delay() {
+    # Each round of the loop takes one number and its unit from the start of the text.
     process_flag "$1" shutdown-delay-duration | awk '
         BEGIN { factor["h"] = 3600; factor["m"] = 60; factor["s"] = 1; factor["ms"] = 0.001 }
         {
@@ -57,7 +60,8 @@ shutdown_delay() {
         END { print int(total) }'
 }
 
-# stop_apiserver PID SECONDS: stop it while no kubelet runs. It gets its shutdown delay, and then SECONDS or its whole grace period.
+# stop_apiserver PID SECONDS: stop the API server while no kubelet runs. If its shutdown may be shortened, it gets the second
+# SIGTERM SECONDS after it has closed its port. It is killed when its shutdown delay and its grace period have passed.
 stop_apiserver() {
     local started delay
     started=$(process_start "$1")
@@ -69,6 +73,7 @@ stop_apiserver() {
 }
 
 # shorten_grace SECONDS: send the second SIGTERM when the API server's port has been closed for SECONDS.
+# Call find_apiserver first, which sets the variables that identify the process.
 shorten_grace() {
     local closed listeners
     closed=0

@@ -2,12 +2,12 @@
 
 include etcd-quorum etcd-leader virtual-ip-resume virtual-ip-move
 
-# Returns 1 if etcd must keep running; the caller then calls fail_for_quorum. An API server is useless without its etcd
-# member, so the virtual IP moves, too.
+# Check the quorum, then move the virtual IP and etcd's leadership to another node. An API server is useless without its etcd
+# member, which is why the virtual IP moves. Returns 1 if etcd must keep running; the caller then calls fail_for_quorum.
 before_etcd_stops() {
     quorum_holds || return 1
     move_virtual_ip
-    # Moving it takes seconds, so check again.
+    # This file exists if the virtual IP was moved. That takes seconds, so check again.
     if [ -e "$suspended" ]; then
         quorum_holds || return 1
     fi

@@ -2,15 +2,20 @@
 
 include static-pod etcd-member local-apiserver kubelet-health exchange component-processes error-logs blocked-process
 
+# is_ready kubelet|COMPONENT: succeed if it is ready now. etcd and the API server must also report the version in their manifest, so
+# that an old process is not mistaken for the new one.
 is_ready() {
     local version server why
     case $1 in
         kubelet)
-            # A control plane is watched for longer anyway, while its static pods start.
+            # The number is how many health checks in a row must pass. One is enough on a control plane, where the wait for the
+            # static pods follows.
             if [ -n "$(local_components)" ]; then kubelet_is_stable 1; else kubelet_is_stable 3; fi
             ;;
         etcd)
             find_member || return
+            # find_member has set `etcd_bin` to the directory of the running etcd's binaries. The tag 3.6.4-0 gives the version
+            # 3.6.4.
             version=$(manifest_tag etcd | sed -n 's/^v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\)-.*/\1/p')
             { [ -z "$version" ] || "$etcd_bin/etcd" --version </dev/null | grep -Fxq "etcd Version: $version"; } &&
                 etcdctl 5 endpoint health >/dev/null
@@ -26,7 +31,8 @@ is_ready() {
     esac
 }
 
-# _serves_healthz COMPONENT: any answer will do, because the cluster may require credentials.
+# _serves_healthz COMPONENT: succeed if it runs and responds at /healthz. Any HTTP status counts, because it may require
+# credentials.
 _serves_healthz() {
     local pid url
     pid=$(pids_of "$1" | head -n 1)
@@ -35,12 +41,14 @@ _serves_healthz() {
     [ -z "$url" ] || curl -q --silent --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" --output /dev/null "$url" </dev/null
 }
 
-# _restart_count COMPONENT: print nothing before its first start. The kubelet names a container's log after this count.
+# _restart_count kubelet|COMPONENT: print how often it has been restarted, or nothing if the component has not started yet. The
+# kubelet names a container's log after this count: 0.log, 1.log, and so on.
 _restart_count() {
     if [ "$1" = kubelet ]; then kubelet_restarts; else _newest_log "$1" | sed 's,.*/,,; s/\.log$//'; fi
 }
 
-# _has_exited COMPONENT RESTART_COUNT: the next restart would show that too, but only after a back-off of 10 s or more.
+# _has_exited kubelet|COMPONENT RESTART_COUNT: succeed if the process with this restart count has started and exited again. The next
+# restart would show that too, but only after a back-off of 10 s or more.
 _has_exited() {
     local log
     if [ "$1" = kubelet ]; then
@@ -51,12 +59,13 @@ _has_exited() {
     fi
 }
 
-# _newest_log COMPONENT: only logs since start_kubelet touched `started` count.
+# _newest_log COMPONENT: print the path of its newest log, if one was written since start_kubelet touched $exchange/started.
 _newest_log() {
     container_logs "$1" -newer "$exchange/started" | tail -n 1
 }
 
-# _exit_reason COMPONENT
+# _exit_reason kubelet|COMPONENT: print the error from its log. For a component without a log, print what the kubelet last said
+# about it.
 _exit_reason() {
     local log
     if [ "$1" = kubelet ]; then
@@ -68,12 +77,12 @@ _exit_reason() {
             kubelet_log | grep -F "$1" | tail -n 1
             return
         fi
-        # The newest log may still be empty.
+        # The newest log may still be empty, so read all. A line is `TIME STREAM F|P TEXT`.
         cat "${log%/*}"/*.log | cut -d ' ' -f 4-
     fi | logged_error
 }
 
-# _hang_reason COMPONENT
+# _hang_reason kubelet|COMPONENT: print what its process is blocked on, if anything, and then the error from its log.
 _hang_reason() {
     local pids blocked
     if [ "$1" = kubelet ]; then pids=$(pids_named kubelet); else pids=$(pids_of "$1"); fi

@@ -1,5 +1,8 @@
-# Verify, before a component is stopped, that its configuration would let it start again. A process stays healthy after a file that it
-# read at its start has been damaged, and then neither the new version nor a revert brings it back.
+# Verify, before a component is stopped, that its configuration would let it start again. A process stays healthy after a file that
+# it read at its start has been damaged, and then neither the new version nor a revert brings it back.
+#
+# A trial (try-control-plane.sh) is an earlier step, which starts the new components in isolation, on a copy of etcd's data. The
+# file $UPGRADE_CP_KEEP/validated has a line `HASH PATH` for each file with which the running version is known to start.
 
 include common component-health component-processes configuration-files exchange-undo key-pairs kubeconfig static-pod
 
@@ -15,6 +18,7 @@ changed_since_start() {
     for component; do
         ticks=$(process_start "$(pids_of "$component" | head -n 1)")
         [ -n "$ticks" ] || continue
+        # Convert the start time from ticks since the boot (100 per second) to seconds since 1970. $1 is the uptime in seconds.
         started=$(awk -v now="$(date +%s.%N)" -v ticks="$ticks" '{ printf "%.2f", now - $1 + ticks / 100 }' /proc/uptime)
         _live_files "$component" | while IFS= read -r path; do
             target=$path
@@ -26,7 +30,7 @@ changed_since_start() {
     done
 }
 
-# _live_files COMPONENT…
+# _live_files COMPONENT…: print the paths of their manifests, and of the configuration files that these refer to.
 _live_files() {
     local component
     for component; do
@@ -54,13 +58,14 @@ confirm_tried_configuration() {
     confirm_configuration "$@"
 }
 
-# Print the paths.
+# Print the path of each file whose hash differs from the one in $passed_trial.
 _changed_since_trial() {
     [ -e "$passed_trial" ] || return 0
     sed '1d; s/^[^ ]* //' "$passed_trial" | hash_files | grep -Fxvf "$passed_trial" | cut -d ' ' -f 2-
 }
 
-# Call this after a restart. The files that it has written, such as renewed certificates, need no further trial.
+# Update the hashes in $passed_trial after a restart, so that the files that it has written, such as renewed certificates, do not
+# cause another trial.
 accept_written_files() {
     local unread hash path
     [ -n "$(_changed_since_trial)" ] || return 0
@@ -102,8 +107,9 @@ confirm_configuration() {
     fail "these files keep changing, so they cannot be validated: $files" "pause whatever writes them, then apply again"
 }
 
-# _record_proven_files HASHES COMPONENT…: ready components prove the files that they have started with. The next attempt needs this
-# record, because an exchange changes the ctime of the old files when it links them. A lost record only costs a validation.
+# _record_proven_files HASHES COMPONENT…: record the files as validated if all these components are ready, since they have started
+# with them. A later attempt cannot rely on the ctime, which changes when a restart saves the old files as hard links (exchange.sh).
+# If the record is lost, the files are only validated again.
 _record_proven_files() {
     local hashes="$1" component
     shift
@@ -113,7 +119,9 @@ _record_proven_files() {
     [ -z "$hashes" ] || printf '%s\n' "$hashes" 2>/dev/null >"$UPGRADE_CP_KEEP/validated"
 }
 
-# _validate CHANGED: let the components themselves judge the files. Where they cannot, each file needs other evidence.
+# _validate CHANGED: exit unless the changed files are valid. CHANGED is the output of changed_since_start. try-restart starts
+# isolated copies of the components, up to the last one in CHANGED. If it cannot run on this node, each file must have passed the
+# trial, or must pass _is_usable.
 _validate() {
     local output code component path
     output=$(UPGRADE_CP_CHANGED=$1 /bin/sh "${0%/*}/try-restart.sh" "$(printf '%s\n' "$1" | sed -n '$s/ .*//p')")
@@ -147,8 +155,9 @@ _is_usable() {
     esac
 }
 
-# _require_tried_encryption CHANGED: an API server without a key for its data starts on an empty etcd, but never becomes ready on the
-# real one. One that reloads the file is already using it.
+# _require_tried_encryption CHANGED: fail if the encryption configuration has changed, and no trial has tested it. try-restart
+# cannot: an API server that lacks a key for the stored data starts on an empty etcd, but never becomes ready on the real one. An
+# API server that reloads the file automatically is already using it, and needs no test.
 _require_tried_encryption() {
     local path
     path=$(host_path kube-apiserver "$(manifest_flag kube-apiserver encryption-provider-config)")
@@ -158,7 +167,7 @@ _require_tried_encryption() {
     fi
 }
 
-# _has_passed_trial PATH
+# _has_passed_trial PATH: succeed if the file has the same content as in the last trial that passed.
 _has_passed_trial() {
     grep -Fxqs -e "$(printf '%s\n' "$1" | hash_files)" "$passed_trial"
 }

@@ -11,12 +11,14 @@
 include hold-obstacle hold-rules exchange component-processes local-apiserver requests-in-flight apiserver-grace etcd-member
 include exchange-undo kubeconfig endpoint
 
-# Actions set `hold` if they have the argument hold-connections.
+# `hold` is not empty if connections are to be held: actions set it if they have the argument hold-connections. `_hold_job` is the
+# PID of the background job that renews the rules.
 hold='' _hold_job=''
 _longest_hold_seconds=120
 
-# hold_connections COMPONENT…: call this immediately before these components are stopped. A failure is only a warning. Clients wait
-# from the moment that the rules exist, so everything else is done first.
+# hold_connections COMPONENT…: start to hold connections; call it immediately before the API server is stopped. It first stops the
+# other given components except etcd, and deletes the API server's lease, because clients wait from the moment that the rules take
+# effect. A failure is only a warning. `key` is the lease's key in etcd, for the functions that this one calls.
 hold_connections() {
     local pid started='' key='' firewall port own_servers delay=0 obstacle why
     [ -n "$hold" ] || return 0
@@ -64,6 +66,7 @@ release_connections() {
     [ ! -e "$exchange/held" ] || remove_hold_rules
 }
 
+# _cannot_hold REASON: warn, and do not try to hold connections again in this action.
 _cannot_hold() {
     hold=
     warn "requests fail while the API server restarts, because connections cannot be held: $1"
@@ -80,8 +83,8 @@ _lease_id() {
     json_number lease "$(etcdctl 2 get "$key" -w json)" | grep .
 }
 
-# The API server writes its lease every 10 s, with a time to live of 15 s. That must not happen between the deletion and SIGTERM.
-# A lease that cannot be read is not worth waiting for.
+# Succeed if the API server has just written its lease, or if the lease cannot be read. It does so every 10 s, with a time to live
+# of 15 s, and the next write must not fall between the deletion and SIGTERM.
 _lease_is_fresh() {
     local lease left
     lease=$(_lease_id) || return 0
@@ -99,7 +102,8 @@ _prepare_rules() {
     own_servers=$(_own_servers)
 }
 
-# Print `ADDRESS PORT` for the advertised address, which the kubelet probes, and for the server in its old and new kubeconfig.
+# Print `ADDRESS PORT` for each address at which the kubelet reaches the API server: the advertised one, which it probes, and the
+# server in its old and new kubeconfig.
 _own_servers() {
     local kubeconfig file url server_port
     kubeconfig=$(readlink -m /etc/kubernetes/kubelet.conf)
@@ -130,13 +134,15 @@ _start_hold() {
     _hold_job=$!
 }
 
+# Add the rules, or extend their expiry. Reads the variables of _prepare_rules, and `hold_begins`, in seconds since the boot.
 _renew_rules() {
     local delay
     delay=$((hold_begins - $(seconds_since_boot)))
     set_hold_rules "$firewall" "$port" "$((delay > 0 ? delay : 0))" "$((10 + 5 * SLOWNESS))" "$own_servers"
 }
 
-# _hold_until_served OLD_PID OLD_START: the background job. It does not outlive the action by more than one renewal.
+# _hold_until_served OLD_PID OLD_START: the background job. It renews the rules every 5 s, and removes them when the new API server
+# can serve clients, when the hold has lasted too long, or when the action has died. `action_start` is the action's start time.
 _hold_until_served() {
     local renewed now server='' loopback
     renewed=$(seconds_since_boot)
@@ -163,10 +169,12 @@ _process_is_gone() {
     [ -z "$2" ] || [ "$(process_start "$1")" != "$2" ]
 }
 
+# Succeed if this node's API server can serve clients, which is earlier than /readyz reports. Sets `server` to its URL and
+# `loopback` to a value for curl's --connect-to, unless `server` is set.
+#
 # A starting API server answers 403 until it has read the RBAC objects, and 404 or 503 until it knows all APIs. /readyz covers that,
 # but also waits for default objects, which an existing cluster has already, and for the watch caches and the cache of all Secrets.
-# Until those are filled, the server reads from etcd, and answers watches and expensive lists with 429 and Retry-After. Sets
-# `server` to the URL of this node's API server, unless it is set.
+# Until those are filled, the server reads from etcd, and answers watches and expensive lists with 429 and Retry-After.
 _can_serve_clients() {
     local code answer pending
     [ -n "$(pids_named kube-apiserver)" ] || return 1
@@ -175,6 +183,7 @@ _can_serve_clients() {
         loopback=$(over_loopback)
     fi
     _call_over_loopback kubelet.conf /readyz && return
+    # `answer` has a line for each check. One that has not passed reads `[-]informer-sync failed: reason withheld`.
     pending=$(printf '%s\n' "$answer" | sed -n 's/^\[-\]\([^ ]*\) .*/\1/p')
     if printf '%s\n' "$pending" | grep -Fxqv -e informer-sync -e poststarthook/rbac/bootstrap-roles \
         -e poststarthook/scheduling/bootstrap-system-priority-classes -e poststarthook/storage-readiness; then
@@ -186,6 +195,7 @@ _can_serve_clients() {
     esac
 }
 
+# A failure of this check ends with the informers that have not synced. Accept it if that list is only `[*v1.Secret]`.
 _informers_except_secrets_are_synced() {
     _call_over_loopback admin.conf /readyz/informer-sync && return
     case $answer in

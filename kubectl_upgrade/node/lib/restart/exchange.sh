@@ -1,5 +1,10 @@
-# Exchange a set of files atomically: after any crash, either all are new or all are old. New and old files are staged beside
-# their targets, so that each step is a rename and needs no free space.
+# Exchange a set of files atomically: after any crash, either all are new or all are old. New and old files are staged beside their
+# targets, as .upgrade-cp-new-NAME and .upgrade-cp-old-NAME, so that each step is a rename and needs no free space.
+#
+# Call prepare_exchange, open_exchange, exchange_files and close_exchange, in this order. The directory $exchange contains:
+#   files         a line `replaced PATH`, `added PATH` or `stays PATH` (see keep_after_power_cut) for each file
+#   open          the boot ID, PID and start time of the action; the old files can be restored while this exists
+#   put-back.sh   a copy of exchange-undo.sh, which restores them
 
 include exchange-undo
 
@@ -15,6 +20,8 @@ prepare_exchange() {
     fi
 }
 
+# _stage_files DIRECTORY: read paths such as ./etc/kubernetes/admin.conf, stage the files that differ, and list them in
+# $exchange/files.
 _stage_files() {
     local found path new
     while IFS= read -r found; do
@@ -39,6 +46,7 @@ _stage_files() {
         flush "$exchange/files" "$exchange/put-back.sh" "${exchange%/*}" && sync_directories "$exchange"
 }
 
+# Save each file that will be replaced: as a hard link, or as a copy where that fails.
 save_old_files() {
     local path
     exchanged_paths | while IFS= read -r path; do
@@ -49,6 +57,7 @@ save_old_files() {
     done && sync_directories "$exchange"
 }
 
+# Make systemd run put-back.sh before every start of the kubelet.
 _install_restore_drop_in() {
     mkdir -p "${restore_drop_in%/*}" || return
     cat >"$restore_drop_in" <<GUARD || return
@@ -59,7 +68,7 @@ GUARD
     flush "$restore_drop_in" "${restore_drop_in%/*}" && systemctl daemon-reload
 }
 
-# From now on, a kubelet that starts while this action is not running first restores the old files.
+# Save the old files and open the exchange. From now on, a kubelet that starts while this action is not running first restores them.
 open_exchange() {
     local boot
     boot=$(cat /proc/sys/kernel/random/boot_id)
@@ -69,11 +78,13 @@ open_exchange() {
     echo "$boot $$ $(process_start $$)" | save_state exchange/open || exit 1
 }
 
+# Move the staged files into place.
 exchange_files() {
     local path
     exchanged_paths | while IFS= read -r path; do mv -T "$(staged_path "$path")" "$path" || exit; done && sync_directories "$exchange"
 }
 
+# Succeed if every staged file has been moved into place. In these loops, `exit` leaves only the pipeline's subshell.
 all_exchanged() {
     local path
     exchanged_paths | while IFS= read -r path; do [ ! -e "$(staged_path "$path")" ] || exit; done
@@ -84,8 +95,10 @@ none_exchanged() {
     exchanged_paths | while IFS= read -r path; do [ -e "$(staged_path "$path")" ] || exit; done
 }
 
-# keep_after_power_cut PATH: only an action may restore the old file, because the choice needs more than the kubelet's hook knows.
+# keep_after_power_cut PATH: change its line from `replaced PATH` to `stays PATH`, so that put-back.sh keeps the new file. Only an
+# action can then restore the old one, for files where that decision needs more than put-back.sh knows.
 keep_after_power_cut() {
+    # The inner sed turns the line number that grep prints into the script for the outer one: 3s,^replaced,stays,
     sed -i "$(grep -Fxn "replaced $1" "$exchange/files" | sed 's/:.*/s,^replaced,stays,/')" "$exchange/files" &&
         flush "$exchange/files"
 }

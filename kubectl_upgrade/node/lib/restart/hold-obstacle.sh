@@ -19,6 +19,7 @@ hold_obstacle() {
     fi
 }
 
+# _apiserver_obstacle PID: print the reason, if any, that follows from this API server's settings or from the leases in etcd.
 _apiserver_obstacle() {
     local reconciler key keys why
     reconciler=$(process_flag "$1" endpoint-reconciler-type)

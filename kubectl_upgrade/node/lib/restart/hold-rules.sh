@@ -30,7 +30,7 @@ hold_firewall() {
     return 1
 }
 
-# _has_time_match IPTABLES: it consists of an extension of the command, and a kernel module.
+# _has_time_match IPTABLES: succeed if `-m time` is available. It needs both an extension of that command and a kernel module.
 _has_time_match() {
     "$1" -m time --help >/dev/null 2>&1 </dev/null &&
         { grep -qsx time /proc/net/ip_tables_matches || modprobe --dry-run --quiet xt_time 2>/dev/null </dev/null; }
@@ -47,8 +47,9 @@ set_hold_rules() {
     fi
 }
 
-# _nft_rules PORT DELAY SECONDS OWN_SERVERS: print one transaction. The rules stay, but match nothing once the element of `holding`
-# has expired. Priority -150 is that of the mangle table, so the output chain sees a Service's address before it is translated.
+# _nft_rules PORT DELAY SECONDS OWN_SERVERS: print one nft transaction that replaces the table. nft cannot expire a rule, only an
+# element of a set. So two sets serve as timers: the chains accept everything while `delayed` contains tcp, and again once `holding`
+# no longer does. Priority -150 is that of the mangle table, so the output chain sees a Service's address before it is translated.
 _nft_rules() {
     local address port ip_version key table="inet $hold_name"
     local only_while_holding='meta l4proto != @holding accept; meta l4proto @delayed accept; tcp flags & (fin|syn|rst|ack) != syn accept'
@@ -83,8 +84,9 @@ _nft_set_key() {
     esac
 }
 
-# _set_iptables_rules REQUIRED PORT DELAY SECONDS OWN_SERVERS: only a failure of the REQUIRED command counts. The rules have a start
-# time even without a delay, so that setting the clock back does not prolong them.
+# _set_iptables_rules REQUIRED PORT DELAY SECONDS OWN_SERVERS: add new rules with both iptables and ip6tables, then delete the
+# earlier ones. REQUIRED names the one of the two that must succeed. The rules have a start time even without a delay, so that
+# setting the clock back does not prolong them.
 _set_iptables_rules() {
     local start expiry match iptables error
     start=$(($(date +%s) + $3))
@@ -99,11 +101,12 @@ _set_iptables_rules() {
     remove_iptables_hold "$expiry"
 }
 
-# _insert_rules IPTABLES PORT MATCH OWN_SERVERS
+# _insert_rules IPTABLES PORT MATCH OWN_SERVERS: insert the rules for one IP family. MATCH has the options that all rules share.
 # shellcheck disable=SC2086 # MATCH is a list of words
 _insert_rules() {
     local address port
     printf '%s\n' "$4" | while read -r address port; do
+        # Skip an empty line, and an address of the other IP family.
         case $1,$address in *, | iptables,*:* | ip6tables,*.*) continue ;; esac
         # Only the filter table can reject, and it sees a Service's address after it is translated.
         "$1" -w 2 -t filter -I OUTPUT ! -o lo -m conntrack --ctorigdst "$address" --ctorigdstport "$port" -p tcp $3 \

@@ -23,7 +23,8 @@ can_keep_files() {
     { [ ! -e "$exchange/open" ] || all_exchanged || none_exchanged; } && await_components "$1"
 }
 
-# What systemd does in place of the action. While the exchange is open, any restart of the kubelet would revert a healthy node.
+# Resume the kubelet, wait until the components are ready, and close the exchange. systemd runs this if the action has died, because
+# while the exchange is open, any restart of the kubelet would revert a healthy node.
 finish_interrupted_restart() {
     local why
     resume_kubelet

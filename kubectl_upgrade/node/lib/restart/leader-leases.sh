@@ -9,7 +9,8 @@ _leaders=
 # when those processes had exited, in seconds since 1970
 _leaders_exited_at=
 
-# _call_lease COMPONENT CURL_ARGUMENT…: use the component's own credentials, which allow get and update on its Lease.
+# _call_lease COMPONENT CURL_ARGUMENT…: send a request for the component's Lease, and set `code` and `answer` as call_api does. It
+# uses the component's own kubeconfig, which allows get and update on that Lease.
 _call_lease() {
     local component="$1" server
     shift
@@ -17,11 +18,13 @@ _call_lease() {
         call_api "${component#kube-}.conf" --max-time "$((2 * SLOWNESS))" "$@" "$server$_leases/$component"
 }
 
+# _lease_field NAME: print a field of the spec of the Lease in `answer`.
 _lease_field() {
     printf '%s\n' "$answer" | yaml_value - "spec/$1"
 }
 
-# note_leaders COMPONENT…: call before they are stopped. A holder is the host name, an underscore, and an ID of the process.
+# note_leaders COMPONENT…: record in `_leaders` which of their Leases this node holds. Call it before they are stopped. A
+# holderIdentity has the form HOSTNAME_UUID.
 note_leaders() {
     local component holder host code answer
     host=$(uname -n)
@@ -32,7 +35,7 @@ note_leaders() {
     done
 }
 
-# Call once they are stopped, before the kubelet starts their successors.
+# Set `_leaders_exited_at` if all those leaders have exited. Call it before the kubelet starts their successors.
 note_exit_of_leaders() {
     local leader
     for leader in $_leaders; do

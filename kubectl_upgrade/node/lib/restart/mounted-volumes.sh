@@ -8,14 +8,14 @@
 
 include common exchange kubeconfig local-apiserver component-processes time-limits
 
-# _may_read_volume NAME SECONDS
+# _may_read_volume NAME SECONDS: succeed if this node's API server lets the kubelet read this PersistentVolume within SECONDS.
 _may_read_volume() {
     local server code answer
     server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf --max-time "$2" "$server/api/v1/persistentvolumes/$1"
 }
 
-# Call while the API server runs. A few volumes are enough, because the authorizer loads all pods at once. The kubelet names a volume's
-# directory after its PersistentVolume, if it has one.
+# Write $exchange/volumes. Call it while the API server runs. Ten volumes are enough, because the authorizer loads all pods at once.
+# The kubelet names a volume's directory after its PersistentVolume, if it has one: pods/UID/volumes/kubernetes.io~csi/NAME.
 note_mounted_volumes() {
     local volume
     for volume in $(grep -Eo '/pods/[0-9a-f-]{36}/volume(s|Devices)/kubernetes\.io~[a-z-]+/[a-z0-9.-]+' /proc/self/mountinfo |
@@ -28,7 +28,8 @@ _apiserver_has_started() {
     [ -n "$(pids_of kube-apiserver)" ] && { [ ! -e "$manifests/etcd.yaml" ] || [ -n "$(pids_of etcd)" ]; }
 }
 
-# _kubelet_may_continue END: no request lasts beyond END. Only the kubelet can start a component again that has exited.
+# _kubelet_may_continue END: succeed if the kubelet may read all recorded volumes. Also succeed if the API server or etcd has
+# exited, because only the kubelet can start it again. No request lasts beyond END, which is in seconds since the boot.
 _kubelet_may_continue() {
     local volume left
     while read -r volume; do
@@ -44,6 +45,7 @@ _kubelet_may_continue() {
 # Print for how many seconds the kubelet may be paused. With WatchdogSec, systemd aborts a kubelet that has not reported for that long.
 # It reports twice in that time, so up to half of it has passed already.
 _longest_pause() {
+    # systemd prints 0 or infinity without a watchdog, and otherwise a time such as `1min 30s`. Fractions of a second are ignored.
     kubelet_property WatchdogUSec | awk -v longest="$((30 * SLOWNESS))" '
         /^[1-9]/ {
             for (i = 1; i <= NF; i++) timeout += $i * ($i ~ /[mu]s$/ ? 0 : $i ~ /s$/ ? 1 : $i ~ /min$/ ? 60 : 3600)
@@ -57,7 +59,7 @@ _signal_kubelet() {
     systemctl kill --signal="$1" kubelet </dev/null 2>/dev/null
 }
 
-# _continue_kubelet END
+# _continue_kubelet END: send SIGCONT as soon as the kubelet may continue, or with a warning at END.
 _continue_kubelet() {
     local authorized=yes
     retry_for_exactly "$(($1 - $(seconds_since_boot)))" 0.2 _kubelet_may_continue "$1" || authorized=
@@ -66,7 +68,8 @@ _continue_kubelet() {
         warn "the API server did not let the new kubelet read the volumes of running pods in time, so it may unmount them"
 }
 
-# Call right after the kubelet has started. An API server needs more than a second from its own start to its first response.
+# Pause the kubelet from when the API server's process appears until it may read the volumes. Call it right after the kubelet has
+# started. The pause comes in time, because an API server needs more than a second from its own start to its first response.
 pause_kubelet_for_volumes() {
     local seconds end
     [ -s "$exchange/volumes" ] || return 0

@@ -29,9 +29,12 @@ recover_exchange() {
     keep_interrupted_attempt || revert_interrupted_attempt
 }
 
-# keep_interrupted_attempt [SECONDS]: returns 1 and sets `why` if its components are not ready in time. By default, they get what is
-# left of their timeout.
+# keep_interrupted_attempt [SECONDS]: finish an interrupted attempt, if there is one, and keep the files that are in place. Returns
+# 1 and sets `why` if only some of them are new, or if the components are not ready within SECONDS (by default, the rest of their
+# timeout).
 keep_interrupted_attempt() {
+    # A suspension (suspension.sh) is a systemd unit that resumes what an action has stopped, if that action dies.
+    # take_over_suspension makes this action responsible for it again, and returns 1 if there is none.
     take_over_suspension virtual-ip # if that attempt has moved it away, this one returns it
     if ! take_over_suspension replacement && [ ! -e "$exchange/open" ]; then
         # The attempt changed nothing, or systemd has kept the new files or restored the old ones.
@@ -49,11 +52,12 @@ keep_interrupted_attempt() {
     _end_replacement
 }
 
+# Restart all components with the old files of an interrupted attempt, and fail the action unless they become ready.
 revert_interrupted_attempt() {
     local restarting recreated stopped_at why
     restarting=$(local_components)
     recreated=$(_pods_to_recreate saved_path)
-    # A revert is not refused for the lack of that unit.
+    # Revert even if the systemd unit that would finish an interrupted restart cannot be installed.
     begin_suspension replacement finish_interrupted_restart || true
     _restart_with_old_files keep-new-etcd || _fail_to_restore "an earlier attempt was interrupted"
     _await_old_components || fail "$why" "fix the cause on this node, then apply again"
@@ -146,6 +150,7 @@ _restart_with_new_files() {
     info "$(node_version) was ready $(($(seconds_since_boot) - stopped_at)) s after $old_version was stopped"
 }
 
+# Keep the files that are in place, and remove the systemd unit that would have finished an interrupted restart.
 _end_replacement() {
     close_exchange
     end_suspension replacement
@@ -157,7 +162,8 @@ _abandon() {
     fail "$1; nothing was changed" "$2"
 }
 
-# The exit code is passed on, because it may say that the node has ended a trial.
+# Exit if the components could not start with their configuration files. The check's exit code is passed on, because it may report
+# that a trial was cut short on this node.
 _confirm_configuration() {
     local code
     # shellcheck disable=SC2086 # a list of words
@@ -247,7 +253,8 @@ _storage_version_is() {
     ! printf '%s' "$endpoint_status" | grep -Eo '"storageVersion":"[0-9]+\.[0-9]+' | grep -Fqv "\"$minor"
 }
 
-# etcd keeps running for now, because the API server needs it while it shuts down.
+# Stop the kubelet and the components in `restarting`, and set `stopped_at`. etcd keeps running for now, because the API server
+# needs it while it shuts down.
 _stop_kubelet_and_components() {
     stopped_at=$(seconds_since_boot)
     systemctl stop kubelet
@@ -272,8 +279,8 @@ _swap_and_start() {
     return "$code"
 }
 
-# Another etcd member failed while the API server was shutting down, which can take minutes. No file has changed yet, so the kubelet
-# starts the same components again.
+# Cancel the restart and fail, because another etcd member failed while the API server was shutting down, which can take minutes. No
+# file has changed yet, so the kubelet starts the same components again.
 _cancel_for_quorum() {
     start_kubelet
     release_connections
@@ -307,13 +314,15 @@ _restart_with_old_files() {
     fi
 }
 
-# _fail_to_restore FAILURE: the exchange stays open, because closing it would delete the old files.
+# _fail_to_restore FAILURE: fail with instructions for a manual revert. The exchange stays open, because closing it would delete the
+# old files.
 _fail_to_restore() {
     end_suspension replacement
     fail "$1. The old files could not be restored" \
         "move each .upgrade-cp-old-* file over the file beside it (see $exchange/files), then restart the kubelet"
 }
 
+# After a revert, wait for the components. Held connections and leader Leases are released even if they do not become ready.
 _await_old_components() {
     local failed=0
     await_components 300 || failed=1

@@ -11,6 +11,9 @@ include component-processes exchange-undo time-limits
 # seconds to read on a large node. A log that has propagated to the node, from a Bidirectional mount of /dev, identifies no process.
 static_pod_processes() {
     local pid uid container parent
+    # Search the mountinfo of each process that is not in the node's mount namespace. grep prints lines such as this, for sed:
+    #   /proc/1234/ns/../mountinfo:912 880 8:1 /var/lib/kubelet/pods/UID/containers/kube-vip/
+    # A container's main process is the one whose parent is in another mount namespace.
     find /proc/[0-9]*/ns/mnt ! -lname "mnt:?$(readlink /proc/self/ns/mnt | tr -cd 0-9)?" -printf '%h/../mountinfo\0' 2>/dev/null |
         xargs -r -0 grep -EHos '^([^ ]+ ){3}[^ ]*/[0-9a-f]{32}/containers/[^/ ]+/' |
         sed -E 's,^/proc/([0-9]+)/.*/([0-9a-f]{32})/containers/([^/]+)/$,\1 \2 \3,' | sort -u | while read -r pid uid container; do
@@ -20,8 +23,8 @@ static_pod_processes() {
         done
 }
 
-# other_containers all|COMPONENT…: print `PID CONTAINER` for those of all static pods, or only for the sidecars of these components.
-# For the functions that it calls, `pod_logs` is the directory of pod logs.
+# other_containers all|COMPONENT…: print `PID CONTAINER` for each container of all static pods, or of these components' pods, except
+# for the components themselves. For the functions that it calls, `pod_logs` is the directory of pod logs.
 other_containers() {
     local pod_logs pid uid container
     pod_logs=$(find_pod_logs)
@@ -42,12 +45,13 @@ stop_containers() (
     wait
 )
 
-# Start the kubelet that was stopped for this. Whether it stays up is for the caller to find out.
+# Start the kubelet again after stop_containers. The caller checks whether it stays up.
 start_stopped_kubelet() {
     systemctl start kubelet || info "the kubelet does not start"
 }
 
-# _is_recreated UID all|COMPONENT…: the pods of a nested cluster, such as kind, have no logs in this node's directory.
+# _is_recreated UID all|COMPONENT…: succeed if this pod is one of this node's static pods (`all`), or that of one of these
+# components. The pods of a nested cluster, such as kind, do not count, because they have no logs in this node's directory.
 _is_recreated() {
     local uid="$1" component
     shift
@@ -60,7 +64,7 @@ _is_recreated() {
     return 1
 }
 
-# _is_component UID CONTAINER
+# _is_component UID CONTAINER: succeed if this container is a control plane component in kubeadm's static pod.
 _is_component() {
     local_components | grep -Fxq "$2" && is_pod_of "$2" "$1"
 }

@@ -6,7 +6,9 @@
 
 include apiserver-grace exchange-undo kubeconfig local-apiserver
 
-# stop_when_answered PID: call it shortly before stop_apiserver. A background job sends the second SIGTERM.
+# stop_when_answered PID: start a background job that sends the second SIGTERM once this API server has answered its requests. Call
+# it shortly before stop_apiserver, which sends the first. Sets `awaited_apiserver` to PID, so that stop_apiserver sends no second
+# one.
 stop_when_answered() {
     find_apiserver "$1" >/dev/null || return 0
     awaited_apiserver=$1
@@ -20,7 +22,13 @@ stop_when_answered() {
     fi &
 }
 
-# All other clients are waiting, so the limit is the default timeout of a webhook.
+# Succeed as soon as the API server has closed its port and has no other request in flight. All other clients are waiting meanwhile,
+# so the limit is only the default timeout of a webhook.
+#
+# The pipeline's first part prints the CA certificate once the port is closed. curl has connected by then, reads the certificate
+# from descriptor 5, and requests /metrics up to 200 times on that connection. In each response, awk adds up lines such as this one,
+# and judges the sum at the first other metric that follows them:
+#   apiserver_flowcontrol_current_executing_requests{flow_schema="exempt",priority_level="exempt"} 1
 # shellcheck disable=SC2016 # an awk program
 _await_answers() {
     local limit="$((10 + SLOWNESS))"

@@ -3,9 +3,13 @@
 
 include exchange-undo other-containers time-limits component-processes
 
+# This file has a line `PID START_TIME CONTAINER SHA256 FILE` for each mounted credential, as it was before the action.
 mounted=$UPGRADE_CP_KEEP/mounted-credentials
 
-# Print `PID CONTAINER FILE` for each such file that a container of a static pod has mounted.
+# Print `PID CONTAINER FILE` for each kubeconfig, certificate or key that a container of a static pod has mounted as a single file.
+# `files` has `DEVICE:INODE PATH` for each such file on the node, and `inodes` has `DEVICE:INODE` for each mount of the container.
+# In a line of mountinfo, the fourth field is the source, the fifth is the mount point, and \040 stands for a space:
+#   912 880 8:1 /etc/kubernetes/admin.conf//deleted /etc/kubernetes/admin.conf rw - ext4 /dev/sda1 rw
 _mounted_credentials() {
     local files pid container inodes
     # shellcheck disable=SC2038 # xargs splits only at line ends
@@ -15,8 +19,9 @@ _mounted_credentials() {
     static_pod_processes | while read -r pid _ container; do
         inodes=$(sed "s,^\([^ ]* \)\{4\}\([^ ]*\) .*,/proc/$pid/root\2,; s/\\\\040/ /g" "/proc/$pid/mountinfo" |
             timeout "$((10 * SLOWNESS))" xargs -r -d '\n' stat -L -c %d:%i)
-        # The fourth field is the source's path within its file system. That is shorter than the node's path on a separate file
-        # system, and longer with ostree or in a btrfs subvolume. It only identifies a file that was replaced earlier.
+        # BEGIN selects the files whose inode is mounted. A file that was replaced earlier has another inode, and the source of its
+        # mount ends with //deleted, so the next rule compares paths. One need only end with the other: the source is relative to
+        # its file system, so it is shorter than the node's path on a separate file system, and longer with ostree or btrfs.
         FILES=$files INODES=$inodes awk -v pid="$pid" -v container="$container" '
             function ends_with(text, tail) { return substr(text, length(text) - length(tail) + 1) == tail }
             BEGIN {
@@ -33,7 +38,7 @@ _mounted_credentials() {
     done 2>/dev/null
 }
 
-# Call before files change. The records of an interrupted attempt are kept.
+# Append the mounted credentials to $mounted, which keeps the lines of an interrupted attempt. Call it before any file changes.
 record_mounted_credentials() {
     local pid container file
     [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] || return 0

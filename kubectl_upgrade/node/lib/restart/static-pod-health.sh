@@ -3,17 +3,18 @@
 
 include timed-logs cri local-apiserver blocked-process common component-processes etcd-health etcd-member static-pod time-limits kubeconfig
 
-# print_log KEY LINK
+# print_log KEY LINK: print the possible errors among the log lines on stdin, as `KEY LINK TIME TEXT`. KEY is `log` or
+# `kubelet-log`. LINK names the part of the node that they concern, such as kubelet, runtime or a component.
 print_log() {
     possible_errors | sed "s/^/$1 $2 /"
 }
 
-# print_blocked LINK PID…
+# print_blocked LINK PID…: print `blocked LINK TEXT` if these processes hang, for example on a disk or a mount.
 print_blocked() {
     blocked_on "$@" | grep . | sed "s/^/blocked $1 /"
 }
 
-# responds COMPONENT: sets `answer` if it does not.
+# responds COMPONENT: succeed if its health endpoint reports no failure. Otherwise `answer` has the response or the error.
 responds() {
     local server
     case $1 in
@@ -35,20 +36,23 @@ responds() {
             [ -n "$server" ] || return 0
             answer=$(curl -q --silent --show-error --insecure --noproxy '*' --max-time "$((4 * SLOWNESS))" "$server" 2>&1 </dev/null) ||
                 return
-            # The cluster may require credentials, so only a failed check counts.
+            # The component may require credentials, so only a failed check counts: a line that starts with `[-]`.
             case $answer in *'[-]'*) return 1 ;; esac
             ;;
     esac
 }
 
-# was_oom_killed LOG: ask the runtime. The kubelet's link to a log has the container's ID in its name.
+# was_oom_killed LOG: succeed if the runtime reports that the container with this log file was OOMKilled. The container's ID is in
+# the name of the kubelet's link to the log: /var/log/containers/POD_NAMESPACE_CONTAINER-ID.log.
 was_oom_killed() {
     local id
     id=$(find /var/log/containers -lname "$1" 2>/dev/null | sed -n 's/.*-\([0-9a-f]*\)\.log$/\1/p' | head -n 1)
     [ -n "$id" ] && call_cri RuntimeService/ContainerStatus "$(text_field 1 "$id")" && grep -aq OOMKilled "$scratch/response"
 }
 
-# test_component COMPONENT: print why it is down, if it is. Meanwhile, `scratch` is a directory of its own.
+# test_component COMPONENT: print nothing and return 1 if it is up. Otherwise print `down COMPONENT REASON`, `edited COMPONENT TIME`
+# with its manifest's modification time, and the errors from its log and the kubelet's. Components are tested in parallel, so each
+# gets its own `scratch` directory. `line` is the number of a line in the manifest that cannot be parsed.
 test_component() {
     local journal="$scratch/journal" scratch="$scratch/$1" answer='' line log
     line=$(static_pod "$manifests/$1.yaml" "$1" | sed -n 's/^unreadable line //p')

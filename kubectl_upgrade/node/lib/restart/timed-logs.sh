@@ -2,7 +2,7 @@
 
 include component-processes error-logs
 
-# unit_property UNIT NAME
+# unit_property UNIT NAME: print a property of a systemd unit, with times in UTC.
 unit_property() {
     TZ=UTC systemctl show "$1" --property="$2" --value </dev/null 2>/dev/null
 }
@@ -12,8 +12,9 @@ unit_started() {
     date -d "$(unit_property "$1" ExecMainStartTimestamp | grep '[0-9]' || echo @0)" +%s 2>/dev/null || echo 0
 }
 
-# unit_log UNIT: since its last start, because the errors of an earlier process may have been fixed. If systemd has restarted it, the
-# end of the previous process counts too. systemd's routine messages are left out.
+# unit_log UNIT: print its log since its last start, because the errors of an earlier process may have been fixed. If systemd has
+# restarted it, the 15 s before are included. systemd's routine messages are omitted. journalctl prints `TIME HOST NAME[PID]: TEXT`,
+# from which awk removes the second and third field.
 unit_log() {
     local since
     since=$(unit_started "$1")
@@ -25,7 +26,8 @@ unit_log() {
         awk -v since="$since" '/^[0-9]/ && $1 + 0 >= since + 0 { sub(/ [^ ]+ [^ ]+/, ""); print }'
 }
 
-# container_log FILE: Go prints every goroutine after some errors, so the error can be far from the end.
+# container_log FILE: print the end of a container's log, whose lines are `TIME STREAM F|P TEXT`. It takes 5000 lines, because Go
+# prints every goroutine after some errors.
 container_log() {
     tail -n 5000 "$1" 2>/dev/null | cut -d ' ' -f 1,4-
 }

@@ -4,8 +4,9 @@
 
 include endpoint local-apiserver suspension virtual-ip virtual-ip-resume kubeconfig
 
-# Best effort, so it never fails the action. Call it while the kubelet and the API server still run: the kubelet stops the static
-# pod, and kube-vip releases its Lease through the API server.
+# If this node holds the virtual IP, move it to another control plane. A failure is only a warning. Call it while the kubelet and
+# the API server still run: the kubelet stops the static pod, and kube-vip releases its Lease through the API server. The functions
+# that it calls read `virtual_ip`, and `endpoint`, which is the server's URL in admin.conf.
 move_virtual_ip() {
     local virtual_ip endpoint managers servers message
     take_over_suspension virtual-ip
@@ -33,7 +34,8 @@ _warn_not_moved() {
     warn "the virtual IP $virtual_ip was not moved, so requests to it may fail until this node's API server is back: $1"
 }
 
-# Every ready API server lists its address in this EndpointSlice, also with external etcd.
+# Print how many other API servers are ready, or return 1 if that is unknown. Each lists its address in the EndpointSlice of the
+# Service `kubernetes`, as `"addresses":["192.0.2.11"]`, also with external etcd.
 count_other_apiservers() {
     local own server answer code
     own=$(local_apiserver 2>/dev/null) || return 1
@@ -47,6 +49,8 @@ count_other_apiservers() {
     return 1
 }
 
+# Stop kube-vip and keepalived on this node, after installing a systemd unit that starts them again if this action dies.
+# virtual-ip-resume.sh defines the paths that are used here.
 _suspend_managers() {
     local file
     begin_suspension virtual-ip resume_managers_when_ready || return
@@ -77,6 +81,7 @@ _has_moved() {
     fi
 }
 
+# Start the suspended kube-vip or keepalived again. If that fails, warn, return 1, and leave further attempts to systemd.
 _resume() {
     local output
     [ -e "$suspension" ] || return 0
@@ -88,7 +93,8 @@ _resume() {
     return 1
 }
 
-# await_apiserver_stop SECONDS: for an API server that the kubelet is about to replace. The old one is still ready at first.
+# await_apiserver_stop SECONDS: if the virtual IP was moved, wait until the old API server, which the kubelet is about to replace,
+# is no longer ready. Otherwise resume_virtual_ip would mistake it for the new one.
 await_apiserver_stop() (
     set_deadline "$1"
     while [ -e "$suspended" ] && can_serve_endpoint && before_deadline; do sleep 0.3; done

@@ -7,7 +7,7 @@ include local-apiserver suspension time-limits
 suspension=$(suspension_directory virtual-ip)
 suspended=$suspension/suspended
 keepalived_drop_in=/etc/systemd/system/keepalived.service.d/99-upgrade-cp.conf
-# the kubelet ignores files whose names start with a dot
+# A suspended manifest is renamed to have this prefix. The kubelet ignores files whose names start with a dot.
 hidden=/etc/kubernetes/manifests/.upgrade-cp-suspended-
 
 # Can this node serve the endpoint? A local haproxy may listen on another port than the API server.
@@ -19,7 +19,7 @@ is_listening() {
     ss -Hltn "sport = :$1" 2>/dev/null </dev/null | grep -q .
 }
 
-# Can be repeated.
+# Restore the hidden manifests, and start keepalived.service if it was stopped. It is safe to call this again.
 resume_managers() (
     for file in "$hidden"*; do
         [ -e "$file" ] || [ -h "$file" ] || continue
@@ -36,7 +36,7 @@ resume_managers() (
     fi
 )
 
-# What systemd does in place of the action. It waits at most five minutes for the API server, because nothing may stay stopped.
+# systemd runs this if the action has died. It waits at most five minutes for the API server, because nothing may stay stopped.
 resume_managers_when_ready() {
     retry_for_exactly 300 1 can_serve_endpoint
     resume_managers

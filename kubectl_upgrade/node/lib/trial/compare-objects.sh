@@ -1,16 +1,35 @@
 # For a rollback's trial: compare objects as the earlier and the running API server return them.
-# `trial_dir` is the trial's directory (trial-stages.sh).
+#
+# Both serve the same copy of etcd: the earlier version at `url`, and the running one ("today") at `current_url`. find_losses
+# (trial-losses.sh) calls compare_round, dry_run_differing and compare_both_forms, each of which narrows down the result of the one
+# before. They exchange these files in `trial_dir`, the trial's directory (trial-stages.sh):
+#   round, further    pages to list now, and later: `KIND both|new STATUS PATH?QUERY`; `new` if only today's version knows the kind
+#   differ, changed   objects that may lose something: `NUMBER KIND STATUS PATH NAME`
+#   asked/            the two forms of each such object, as NUMBER-earlier and NUMBER-today
+#   lost              the result: `KIND FIELD NAME`, with `-` as the field for a whole object
+#   unknown           a sentence for everything that could not be compared
+# KIND reads like deployments.apps. STATUS is `status` if the kind has that subresource, and otherwise `-`.
 
 include trial-components
 
-# awk functions that read objects from pretty-printed JSON. They ignore `status` and the fields that every write changes.
+# awk functions that read objects from the API server's pretty-printed JSON, in which the indentation shows a line's depth: two
+# spaces for `"metadata": {`, and four for its `"name"`. An object is an array of its lines, without their commas and its outer
+# braces. The functions ignore managedFields, the fields that every write changes, and `status` if the caller has set `has_status`.
+# While an object is read, these variables describe it:
+#   count               the number of lines so far
+#   section             the line that began the current top-level field
+#   skipped             the line that will end the block that is being ignored, or ""
+#   name, namespace     from its metadata
+#   managed             whether managedFields names a manager of anything but the status
+#   has_other_manager   whether such a manager is neither a control plane component nor the kubelet
 reader='
     function begin_object() { count = 0; skipped = ""; section = ""; name = ""; namespace = ""; managed = 0; has_other_manager = 0 }
     # read_line LINE OBJECT: add a line of an object to the lines of OBJECT
     function read_line(line, object) {
         sub(/,$/, "", line)
         if (skipped != "") {
-            # writing the status, as controllers do under names of their own, does not make an object theirs
+            # Each entry of managedFields ends with a brace. One for the status subresource does not count, because controllers
+            # write the status of objects that are not theirs.
             if (line ~ /^        "manager": "/) manager = line
             else if (line == "        \"subresource\": \"status\"") manager = ""
             else if (line == "      }" && manager != "") {
@@ -35,7 +54,7 @@ reader='
     function is_ignored(line) {
         return line ~ /^(  "(kind|apiVersion)"|    "(resourceVersion|generation|uid|creationTimestamp)"): /
     }
-    # same ONE OTHER LINES LINES: are the objects the same?
+    # same ONE OTHER ONES OTHERS: are the two objects equal, apart from ignored lines? ONES and OTHERS are their line counts.
     function same(one, other, ones, others,    i, j) {
         for (;;) {
             do i++; while (i <= ones && is_ignored(one[i]))
@@ -44,7 +63,7 @@ reader='
             if (one[i] != other[j]) return 0
         }
     }
-    # write_object FILE OBJECT LINES: as JSON again
+    # write_object FILE OBJECT LINES: write it as JSON, with its commas and outer braces.
     function write_object(file, object, lines,    i, comma) {
         print "{" >file
         for (i = 1; i <= lines; i++) {
@@ -54,7 +73,7 @@ reader='
         print "}" >file
         close(file)
     }
-    # Names of roles may have any character.
+    # Percent-encode a name for a URL. Names of roles may contain any character.
     function escaped(text,    i, c, done) {
         if (text !~ /[^A-Za-z0-9._:-]/) return text
         for (i = 1; i <= length(text); i++) {
@@ -66,14 +85,16 @@ reader='
     BEGIN { for (i = 1; i < 256; i++) code_of[sprintf("%c", i)] = i }
 '
 
-# list_pages URL NAME: print the pages in $trial_dir/round, each with a last line `= CODE`.
+# list_pages URL NAME: request the pages in $trial_dir/round from this API server, and print each, followed by a line `=
+# HTTP_STATUS`. NAME keeps the temporary files of two parallel calls apart.
 list_pages() {
     awk -v url="$1" '{ printf "url = \"%s%s\"\n", url, $4 }' "$trial_dir/round" >"$trial_dir/urls-$2"
     trial_curl --globoff --retry 6 --write-out '\n= %{http_code}\n' --config "$trial_dir/urls-$2"
 }
 
-# Compare the pages in $trial_dir/round while both API servers send them. An object that differs gets a line `NUMBER KIND STATUS PATH
-# NAME` in $trial_dir/differ, and is saved as NUMBER-earlier and NUMBER-today. The URLs of the next pages go to $trial_dir/further.
+# Compare the pages in $trial_dir/round while both API servers send them, through the FIFOs from-earlier and from-today. Objects
+# that differ go to `differ` and `asked/`, objects of a new kind to `lost`, errors to `unknown`, and the following pages to
+# `further`.
 compare_round() {
     local senders
     list_pages "$url" earlier >"$trial_dir/from-earlier" &
@@ -81,7 +102,8 @@ compare_round() {
     list_pages "$current_url" today >"$trial_dir/from-today" &
     senders="$senders $!"
     awk -v place="$trial_dir" "$reader"'
-        # Read the next object of a page; 0 at its end.
+        # Read the next item of a page into `object`, and return 1. At the end of the page return 0, and set `code` to the HTTP
+        # status. Also sets `more` to the continue token, and `message` to the message of an error response.
         function next_object(from, object,    line, last, inside) {
             while ((getline line <from) > 0) {
                 if (inside && line ~ /^    }/) return 1
@@ -105,6 +127,8 @@ compare_round() {
             return base "namespaces/" escaped(namespace) "/" substr(collection, length(base) + 1) "/" escaped(name)
         }
         {
+            # For each page, read both lists in step. `one` and `other` stay 1 while the earlier and the running API server have
+            # items left.
             kind = $1; has_status = $3 == "status"; collection = $4
             sub(/[?].*/, "", collection)
             more = message = ""
@@ -135,8 +159,9 @@ compare_round() {
     wait $senders
 }
 
-# Send the earlier form of each object in $trial_dir/differ to the running API server, in a dry run. List those in $trial_dir/changed that
-# do not come back as they are now.
+# Send the earlier form of each object in $trial_dir/differ to the running API server, in a dry run, which restores the defaults.
+# Copy its line to $trial_dir/changed unless the response equals today's form. The responses arrive in the order of the lines, and
+# awk keeps the current line in `question`.
 dry_run_differing() {
     awk -v url="$current_url" -v asked="$trial_dir/asked" '
         { printf "upload-file = \"%s/%d-earlier\"\nurl = \"%s%s?dryRun=All&pretty=true\"\n", asked, $1, url, $4 }
@@ -168,8 +193,10 @@ dry_run_differing() {
         ' >"$trial_dir/changed"
 }
 
-# compare_both_forms NUMBER KIND STATUS PATH NAME: an object may also differ because it was written meanwhile, or because a write
-# sets more defaults than a read. So send both of its forms in a dry run, and compare the two responses.
+# compare_both_forms NUMBER KIND STATUS PATH NAME: append the fields that this object would lose to $trial_dir/lost. It may also
+# differ because it was written meanwhile, or because a write sets more defaults than a read. So both of its forms are sent in a dry
+# run, and the two responses are compared. `code` ends up as their two HTTP statuses in a row, the earlier form's first; a conflict
+# is retried.
 compare_both_forms() {
     local revision method target form
     for _ in 1 2 3; do
@@ -207,6 +234,8 @@ compare_both_forms() {
 # nested ones, print only the outermost.
 missing_fields() {
     awk -v has_status="$([ "$1" != status ] || echo 1)" "$reader"'
+        # OTHER is read first, into other[PATH]. Lines that are ignored, or only close a block, are skipped. For the current line,
+        # path[depth] reads like .spec.ports[0].name, and field[depth] like .spec.ports.name.
         FNR == 1 { begin_object() }
         { lines = count; if (/^ /) read_line($0, object) }
         count == lines || is_ignored(object[count]) || /^ *[]}],?$/ { next }

@@ -1,5 +1,9 @@
 # The root file system of a static pod's container, built for a trial.
-# `trial_dir` is the trial's directory (trial-stages.sh).
+#
+# `trial_dir` is the trial's directory (trial-stages.sh). $trial_dir/COMPONENT/pod has the output of static_pod, with these lines:
+#   word WORD                    one word of the container's command line
+#   volume NAME TYPE HOST_PATH   a hostPath volume; TYPE is `-` if it has none
+#   mount NAME ro|rw PATH        where the container mounts a volume
 
 include image-files static-pod
 
@@ -15,7 +19,7 @@ remove_links() {
     done
 }
 
-# make_target FILE: an empty file to mount on, unless there is one.
+# make_target FILE: create an empty file to mount on, unless it exists.
 make_target() {
     mkdir -p "${1%/*}" && { [ -e "$1" ] || touch "$1"; }
 }
@@ -44,8 +48,9 @@ mount_read_only() {
     mount --rbind "$1" "$2" && mount -o remount,bind,ro "$2"
 }
 
-# build_pod_root COMPONENT IMAGE: build $trial_dir/COMPONENT/root from the image and the volumes that $trial_dir/COMPONENT/pod lists.
-# Sets `missing` to a volume that the kubelet would not find on this node.
+# build_pod_root COMPONENT IMAGE: build $trial_dir/COMPONENT/root from the image and the pod's volumes, with $trial_dir/data in
+# place of etcd's data. Returns 1 if a mount fails. If the kubelet would not find a volume on this node, it sets `missing` to that
+# path and returns 0 at once; otherwise `missing` is empty.
 build_pod_root() {
     local inside path volume mode source data=''
     missing=
@@ -86,12 +91,12 @@ pod_search_path() {
     echo "/usr/local/sbin:$PATH${binaries:+:$binaries}"
 }
 
-# trial_flag COMPONENT NAME
+# trial_flag COMPONENT NAME: print the value of --NAME on the component's command line in the trial.
 trial_flag() {
     sed -n 's/^word //p' "$trial_dir/$1/pod" | flag_value "$2"
 }
 
-# volume_path FILE NAME, volume_type FILE NAME
+# volume_path POD_FILE NAME, volume_type POD_FILE NAME: print the host path, or the type, of this volume.
 volume_path() {
     awk -v name="$2" '$1 == "volume" && $2 == name { sub(/^[^ ]+ [^ ]+ [^ ]+ /, ""); print }' "$1"
 }

@@ -8,11 +8,12 @@ include kubelet-api test-pod
 # If kube-proxy was healthy, the line `kube-proxy` has the number of IP families that it had synced.
 baseline=$UPGRADE_CP_KEEP/pod-baseline
 
+# in_pod_network PROGRAM…: run it in the network namespace of `pod_pid`, which find_pod_process has set.
 in_pod_network() {
     timeout "$((10 * SLOWNESS))" nsenter "--net=/proc/$pod_pid/ns/net" "$@" </dev/null
 }
 
-# pod_is_running UID: sets `pod_address`.
+# pod_is_running UID: succeed if the pod has a process and an IP address, and set `pod_address` to that address.
 pod_is_running() {
     find_pod_process "$1" || return 1
     pod_address=$(in_pod_network ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); print $4; exit }')
@@ -30,6 +31,7 @@ await_pod() {
     return 1
 }
 
+# pod_variable NAME: print an environment variable of the pod's process.
 pod_variable() {
     tr '\0' '\n' <"/proc/$pod_pid/environ" | sed -n "s/^$1=//p"
 }
@@ -42,7 +44,8 @@ find_service_address() {
     echo "$host:$(pod_variable KUBERNETES_SERVICE_PORT)" | grep -Ex '([0-9.]+|\[[0-9a-f:]+\]):[0-9]+'
 }
 
-# reaches_service HOST:PORT: any HTTP status counts, and no credentials are sent. On failure, `why` has the reason.
+# reaches_service HOST:PORT: succeed if the pod gets a response from there. Any HTTP status counts, and no credentials are sent. On
+# failure, `why` has the reason.
 reaches_service() {
     if [ -z "$1" ]; then
         why="the kubelet did not pass the Service's address to the pod"
@@ -59,6 +62,7 @@ reaches_service() {
 resolves_name() {
     local resolver domain servers
     resolver=$(timeout "$((5 * SLOWNESS))" cat "/proc/$pod_pid/root/etc/resolv.conf" 2>/dev/null)
+    # Take the cluster's domain from a line such as `search default.svc.cluster.local svc.cluster.local cluster.local`.
     domain=$(printf '%s\n' "$resolver" | sed -n 's/^search [a-z0-9-]*\.svc\.\([A-Za-z0-9.-]*\).*/\1/p')
     servers=$(printf '%s\n' "$resolver" | grep -Ex 'nameserver [0-9A-Fa-f.:]+')
     if [ -z "$domain" ] || [ -z "$servers" ]; then
@@ -107,7 +111,7 @@ kube_proxy_is_healthy() {
     [ "$(ip_families_with last)" -ge "$1" ] || [ "$(ip_families_with last)" -ge "$(ip_families_with last_queued)" ]
 }
 
-# in_baseline KEY: print the rest of its line.
+# in_baseline KEY: print the rest of the line in $baseline that starts with KEY.
 in_baseline() {
     sed -n "s/^$1 //p" "$baseline" 2>/dev/null
 }
@@ -121,7 +125,7 @@ part_title() {
     esac
 }
 
-# passed_baseline PART: if it did not, report that the part is skipped, and why.
+# passed_baseline PART: succeed if this part of the test passed in the baseline. Otherwise report that it is skipped, and why.
 passed_baseline() {
     local result
     result=$(in_baseline "$1")

@@ -23,6 +23,8 @@ find_pod_process() {
 }
 
 # kubelet_error UID SECONDS: print the last error that the kubelet has logged about the pod within that time.
+# Returns 1 if there is none. sed keeps the value of `err`, without gRPC's prefix and the sandbox's ID, from a line such as:
+#   "Error syncing pod, skipping" err="… rpc error: code = Unknown desc = REASON" pod="NAMESPACE/NAME" podUID="UID"
 kubelet_error() {
     timeout "$((10 * SLOWNESS))" journalctl --unit=kubelet --since="@$(($(date +%s) - $2))" --output=cat --no-pager </dev/null 2>/dev/null |
         grep -F "$1" | grep -F 'Error syncing pod' | tail -n 1 |

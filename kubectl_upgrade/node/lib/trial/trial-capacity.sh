@@ -7,8 +7,10 @@ include await-etcd etcd-external etcd-member kubelet-eviction require-space watc
 # For logs, and for what the trial's components write.
 margin_mib=256
 
-# Set `database_mib` to the size of etcd's file, `in_use_mib` to its data, and `disk` to the MiB of the private disk. Set `reserved_mib`
-# and `eviction_mib` to the memory that must stay available, as the kernel and the kubelet count it.
+# End the action through not_tried unless the node has enough disk space and memory. Sets these variables, all in MiB:
+# `database_mib`, the size of etcd's file; `in_use_mib`, the data in it; `disk`, the size of the trial's private disk
+# (private-disk.sh); and `reserved_mib` and `eviction_mib`, the memory that must stay available as the kernel and the kubelet count
+# it.
 require_capacity() {
     local outside=0
     if etcd_is_external; then
@@ -83,6 +85,8 @@ _require_memory() {
 # systemReserved there, and /proc/meminfo does not show it. The page cache can be reclaimed, so it counts as free.
 _slice_free_mib() {
     local v1=/sys/fs/cgroup/memory/system.slice v2=/sys/fs/cgroup/system.slice
+    # awk reads lines such as `…/memory.max:1073741824` and `…/memory.stat:active_file 4096`, and takes the lowest limit. With
+    # cgroup v1, the counters that include child cgroups start with total_.
     grep -Hs . "$v1/memory.limit_in_bytes" "$v1/memory.usage_in_bytes" "$v1/memory.stat" \
         "$v2/memory.max" "$v2/memory.high" "$v2/memory.current" "$v2/memory.stat" | awk -F '[: ]' '
         $1 ~ /(limit_in_bytes|max|high)$/ && $2 != "max" && (limit == "" || $2 + 0 < limit) { limit = $2 + 0 }

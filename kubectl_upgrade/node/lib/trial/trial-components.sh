@@ -1,4 +1,9 @@
 # Start a trial's components, and wait until they are ready.
+#
+# Each has a directory $trial_dir/COMPONENT with `root`, its root file system; `pod`, in which each line `word WORD` is a word of
+# its command line; and `log` and `pid`. In a rollback, etcd-today and kube-apiserver-today are the versions that the node runs now.
+# UPGRADE_CP_DATABASE is the size of etcd's database in MiB.
+#
 # trial-errors.sh, which includes this file, defines:
 #   fail_exited COMPONENT     fail with the reason why it has exited
 #   fail_not_ready COMPONENT  fail with the reason why it is not ready
@@ -16,7 +21,8 @@ add_address() {
     esac
 }
 
-# Give the namespace the node's addresses, and those that its kubeconfigs name.
+# Give the trial's network namespace the node's addresses, and those that its kubeconfigs name. A host name in a kubeconfig resolves
+# to `address`, the API server's own, through each component's /etc/hosts.
 set_up_network() {
     local own hosts conf host component
     find_admin_credentials
@@ -88,7 +94,7 @@ has_much_data() {
 start_apiserver_on_all_data() {
     local prefix=''
     if has_much_data && component_help "$1" | grep -Fq 'WatchListClient=true|false (BETA - default=true)'; then
-        # All feature gates must be spelled alike.
+        # If the manifest's feature gates have the prefix `kube:`, ours needs it too: the two forms cannot be mixed.
         if grep -Eq '^word (.*[=, ])?kube: *[A-Za-z0-9]+ *=' "$trial_dir/$1/pod"; then
             prefix=kube:
         fi
@@ -98,20 +104,22 @@ start_apiserver_on_all_data() {
     fi
 }
 
-# kill_component COMPONENT
+# kill_component COMPONENT: record the peak of memory, which is lost with the process, and then kill it.
 kill_component() {
     memory_mib >/dev/null
     kill -KILL "$(cat "$trial_dir/$1/pid")"
     wait "$(cat "$trial_dir/$1/pid")" 2>/dev/null
 }
 
+# component_runs COMPONENT: succeed unless it has exited. It uses the /proc in etcd's root, which shows the trial's PID namespace.
 component_runs() {
     local state
     state=$(sed -n 's/^State:[[:space:]]*\(.\).*/\1/p' "$trial_dir/etcd/root/proc/$(cat "$trial_dir/$1/pid")/status" 2>/dev/null)
     [ -n "$state" ] && [ "$state" != Z ]
 }
 
-# On a busy node, a leader may fail to renew its Lease in time, and then exits. The kubelet would restart it too.
+# restart_if_lease_expired COMPONENT: start it again if it has exited because it could not renew its Lease in time, as the kubelet
+# would. That happens on a busy node. Returns 1 if it has exited for another reason.
 restart_if_lease_expired() {
     grep -Eaqi 'failed to renew lease.*(deadline exceeded|timed out)' "$trial_dir/$1/log" || return 1
     info "restarting $1, which could not renew its Lease in time"
@@ -158,6 +166,8 @@ has_storage_version() {
     trial_etcdctl endpoint status -w json 2>/dev/null | grep -Fq "\"storageVersion\":\"$1."
 }
 
+# Succeed if the trial's API server is ready. Fails the action if etcd has exited, or if corrupt objects keep it from becoming
+# ready.
 apiserver_is_ready() {
     component_runs etcd || fail_exited etcd
     if [ "$(trial_curl "$url/readyz")" != ok ]; then
@@ -165,7 +175,8 @@ apiserver_is_ready() {
     fi
 }
 
-# An API server does not become ready before it has read all objects of its own kinds; it names those that it cannot read.
+# Fail the action if the API server has logged objects that it cannot read. It does not become ready before it has read all objects
+# of its built-in kinds.
 fail_if_corrupt() {
     local corrupt
     corrupt=$(sed -n 's/.*corrupt object,.* Key: \([^,]*\),.*/\1/p' "$trial_dir/kube-apiserver/log" | sort -u | head -n 20 |
@@ -186,8 +197,8 @@ component_url() {
     esac
 }
 
-# component_is_ready COMPONENT: a scheduler may be healthy without scheduling. The controller manager and older schedulers
-# have no /readyz.
+# component_is_ready COMPONENT: ask /readyz, because a scheduler may be healthy without scheduling. The controller manager and older
+# schedulers have no /readyz, so /healthz decides for them.
 component_is_ready() {
     local answer
     answer=$(trial_curl --insecure "$(component_url "$1")/readyz")

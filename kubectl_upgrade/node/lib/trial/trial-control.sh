@@ -9,8 +9,9 @@ include trial-components trial-data trial-sockets trial-webhooks
 
 _in_control=''
 
-# Call this on the node. It exports UPGRADE_CP_CHANGED, the output of changed_since_start, and UPGRADE_CP_PROVEN: the components whose
-# live process proves that their manifest and files work, as do those that they depend on. The others get no control.
+# Export UPGRADE_CP_CHANGED, the output of changed_since_start, and UPGRADE_CP_PROVEN, a list of components. A component is proven
+# if it is ready with unchanged files, and so are those that it depends on. Only these get a control. Call it before entering the
+# trial's namespaces.
 find_proven_components() {
     local component
     # shellcheck disable=SC2046 # a list of words
@@ -29,7 +30,11 @@ changed_files_of() {
     printf '%s\n' "${UPGRADE_CP_CHANGED-}" | sed -n "s/^$1 //p" | comma_list
 }
 
-# run_control COMPONENT ERROR: skip the trial if the control fails with the same cause. Else succeed if the control became ready.
+# run_control COMPONENT ERROR: call it when a component has failed in the trial. If the control fails with the same cause, it ends
+# the action through not_tried. Returns 0 if the control became ready, so that the new version is at fault, and otherwise 1.
+#
+# The control runs in a subshell, with `_in_control` set. If it fails, the same error handling calls this function a second time,
+# which then only prints the cause for the first call to compare.
 run_control() {
     local failure outcome component
     # Versions wrap an error differently, but its last two parts are the cause. Ports and durations vary.
@@ -52,8 +57,10 @@ run_control() {
     [ "$outcome" = ready ]
 }
 
-# _is_fault_of_node COMPONENT ERROR: these faults spare a running process, but not the next one. The trial uses the node's own KMS
-# plugin, token signer, certificates and hostPath volumes. What fails only in a leader also spares a live follower.
+# _is_fault_of_node COMPONENT ERROR: succeed if the error shows a real fault, which spares the live process but would stop the next
+# one. That is the case if it concerns the node's own KMS plugin, token signer or certificates, or names a missing file in a
+# hostPath volume, because the trial uses all of these. It also is if the component had become the leader, since the live one may be
+# a follower.
 _is_fault_of_node() {
     local path file logged='certificate has expired|expired certificate|failed to create connection to unix socket|acquired lease'
     if printf '%s\n' "$2" | grep -Eqi 'kms|signer' || grep -Eaq "$logged" "$trial_dir/$1/log"; then

@@ -7,7 +7,7 @@
 include error-logs etcd-external etcd-snapshot trial-external-etcd find-kubeadm render-manifests node-copy static-pod pod-root
 include backup-files configuration-files etcd-member trial-snapshot
 
-# Those that run from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
+# The components that the trial starts from a manifest. trial-external-etcd.sh starts the copy of an external etcd.
 components=$kubernetes_components
 etcd_is_external || components="etcd $components"
 # A rollback also starts what runs now: the API server tells what the earlier one would lose, and etcd converts the copy for its
@@ -61,7 +61,8 @@ add_pod() {
         not_tried "etcd keeps its write-ahead log in a separate directory"
     fi
     manifest_image "${1%-today}" "$2" >"$directory/image-name"
-    # The copy has one etcd for all objects.
+    # The copy has one etcd for all objects. So remove the flag, whose entries read `GROUP/RESOURCE#SERVERS`, and list those
+    # resources in the file kept-apart.
     sed -n 's/^word --etcd-servers-overrides=//p' "$directory/pod" | tr ',' '\n' | sed 's/^\/*//; s/#.*//' >>"$trial_dir/kept-apart"
     sed -i '/^word --etcd-servers-overrides=/d' "$directory/pod"
     if etcd_is_external; then
@@ -92,8 +93,8 @@ tried_before() {
         report_tried "the same settings passed on $(date -u -r "$tried" '+%Y-%m-%d at %H:%M UTC')"
 }
 
-# Restore a snapshot as a cluster of this member alone: the one in this run's backup, or a new one. `new_snapshot` asks for a new
-# one: a forecast, or a rollback's last trial, may come hours after the backup.
+# Restore a snapshot into $trial_dir/data, as a cluster of this member alone. It uses the snapshot in this run's backup, unless
+# there is none or `new_snapshot` is set: a forecast, or a rollback's last trial, may come hours after the backup.
 copy_data() {
     local snapshot output peer name etcdutl new_bin
     find_member || fail "$why" "check that etcd runs on this node, then apply again"

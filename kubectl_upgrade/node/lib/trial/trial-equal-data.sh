@@ -4,7 +4,8 @@
 
 include etcd-member pod-root static-pod tagged-lines trial-components trial-data
 
-# READER:REVISION:COMPACTED_REVISION:HASH:SECONDS
+# A proof is READER:REVISION:COMPACTED_REVISION:HASH:SECONDS. READER comes from _reader_hash, HASH is etcd's hash of the data
+# between the two revisions, and SECONDS is how long that trial took.
 # shellcheck disable=SC2034 # the action validates its argument with it
 proof_pattern='[0-9a-f]{16}(:[0-9]{1,19}){4}'
 

@@ -4,7 +4,8 @@
 include error-logs image-files static-pod render-manifests node-copy trial-external-etcd trial-components etcd-external
 include trial-control trial-data pod-root
 
-# What to type after kubeadm-config is corrected. A reconfiguration needs a new plan, which pins the ConfigMap.
+# Print what to do after kubeadm-config is corrected. A reconfiguration, in which `reviewed` is set, needs a new plan, because its
+# plan pins the ConfigMap.
 next_command() {
     if [ -z "${reviewed-}" ]; then echo "apply again"; else echo "${abort_first}plan again"; fi
 }
@@ -23,8 +24,8 @@ component_title() {
     esac
 }
 
-# Components that emulate a minor start with alpha features enabled, and only log that this is unsupported. The earlier minor may
-# not be able to read what those features store.
+# Fail if a component has logged that its settings are unsupported. Components that emulate a minor start even with alpha features
+# enabled, but the earlier minor may not be able to read what those features store.
 fail_if_alpha() {
     local alpha
     alpha=$(grep -ahs 'this is unsupported' "$trial_dir"/kube-*/log | strip_klog_header | sort -u | head -n 5 | cut -c 1-600)
@@ -32,7 +33,8 @@ fail_if_alpha() {
         "turn these features off in kubeadm-config, or ${abort_first}plan again without --two-step; nothing was changed"
 }
 
-# fail_exited COMPONENT: quote its error, and name the setting that the error is about.
+# fail_exited COMPONENT: end the action after this component has exited. If the cause is a limitation of the trial, that is done
+# through not_tried. Otherwise it fails, quotes the component's error, and names the setting that the error is about.
 fail_exited() {
     local error words exit_code signal way_out=''
     wait "$(cat "$trial_dir/$1/pid")"
@@ -58,7 +60,8 @@ fail_exited() {
         "correct $(setting_to_correct "$1" "$words"), then $(next_command); nothing was changed$way_out"
 }
 
-# _changed_files COMPONENT: print a sentence that names them. An error about a damaged key, for example, does not.
+# _changed_files COMPONENT: print a sentence that names the files that have changed since the live component started, if any. The
+# component's own error, for example about a damaged key, may not name them.
 _changed_files() {
     changed_files_of "$1" | sed -n "s/^./. These files have changed since the live $1 started: &/p"
 }
@@ -79,13 +82,14 @@ fail_not_ready() {
     words=$(logged_error <"$trial_dir/$1/log")
     checks=$(trial_curl --insecure "$(component_url "$1")/readyz?verbose" | sed -n 's/^\[-]\([^ ]*\) .*/\1/p' | paste -s -d ' ')
     [ -z "$emulated" ] || fail_if_alpha
-    # Only of the API server is it known that the live one is ready.
+    # Only the API server gets a control, because only its live process was checked with /readyz.
     [ "$1" != kube-apiserver ] || run_control "$1" "${checks:+these checks of /readyz fail: $checks}"
     fail "$(component_title "$1") runs, but was not ready within $max_seconds s${checks:+, for want of $checks}: $words$(_changed_files "$1")" \
         "check what it waits for, such as a KMS plugin or an API that a feature gate needs${emulated:+ and v$emulated does not serve}, then apply again; or $without_trial"
 }
 
-# With a lower quota than the running etcd has, the new one would start, but reject every write.
+# Fail unless the trial's etcd accepts a write. With a lower quota than the running etcd has, it would start, but reject every
+# write.
 require_etcd_write() {
     local message
     message=$(trial_etcdctl put /upgrade-cp tried 2>&1) && return
@@ -106,7 +110,9 @@ configured_files() {
     done
 }
 
-# setting_to_correct COMPONENT WORDS: print what is to be corrected, and where.
+# setting_to_correct COMPONENT ERROR: print the words that follow "correct" in the advice. If the error mentions one of the
+# component's flags, they name the file that is its value, or else the flag and where it is set: in a patch or in kubeadm-config.
+# Otherwise they list all places where the setting may be.
 setting_to_correct() {
     local found flag value file
     found=$(sed -n 's/^word --/--/p' "$trial_dir/$1/pod" | flag_in_error "$2" | cut -c 3-)

@@ -9,7 +9,8 @@ include error-logs etcd-external etcd-member etcd-snapshot etcd-tools pod-root t
 # shellcheck disable=SC2034 # read_pods uses it
 private_etcd_url=http://127.0.0.1:2379
 
-# prepare_private_etcd MANIFEST: make $trial_dir/etcd what build_pod_root makes of a stacked member, for the etcd of this API server.
+# prepare_private_etcd MANIFEST: find the external etcd of the API server with this manifest, and build $trial_dir/etcd with
+# matching binaries, laid out as build_pod_root does for a stacked member.
 prepare_private_etcd() {
     { find_external_member "$1" && find_etcd_tools "$trial_dir/etcd/image"; } || not_tried "the external etcd cannot be copied: $why"
     { mkdir -p "$trial_dir/etcd" && _mount_private_etcd; } || not_tried "etcd's binaries cannot be mounted for the copy"

@@ -29,6 +29,9 @@ current_apiserver_is_ready() {
 # know it. Events are gone within an hour, whoever serves them.
 kinds_to_compare() {
     kinds_of "$current_url" >"$trial_dir/today-kinds"
+    # Both files have the output of kinds_of: `KIND VERSION PATH STATUS`. The first, new-kinds, is from the version that is tried,
+    # which is the earlier one. Each kind is compared once, in the first API version that both serve; `apart` has those for which
+    # one version did not match.
     awk -v left_out="events.core events.events.k8s.io $may_lose" -v unknown="$trial_dir/unknown" '
         BEGIN { count = split(left_out, names, /[ ,]/); for (i = 1; i <= count; i++) done[names[i]] = 1 }
         NR == FNR { served[$1] = 1; versions[$1, $2] = 1; next }
@@ -54,6 +57,7 @@ find_losses() {
     while [ -s "$trial_dir/pages" ]; do
         rm -rf "$trial_dir/asked" "$trial_dir/differ" "$trial_dir/further"
         mkdir "$trial_dir/asked"
+        # `pages` is a queue, from which each round takes 50. compare-objects.sh describes the other files.
         head -n 50 "$trial_dir/pages" >"$trial_dir/round"
         compare_round
         {
@@ -84,6 +88,7 @@ check_losses() {
     since=$(seconds_since_boot)
     find_losses "$1"
     kill_component kube-apiserver-today
+    # Group the lines `KIND FIELD NAME` by kind and field: `KIND FIELD: NAME NAME NAME and 2 more; KIND: NAME`.
     lost=$(sort "$trial_dir/lost" | awk '
         $1 " " $2 != last { end_field(); last = $1 " " $2; kind = $1 ($2 == "-" ? "" : " " $2); names = ""; count = 0 }
         ++count <= 3 { names = names " " $3 }

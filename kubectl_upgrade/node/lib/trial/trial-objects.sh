@@ -15,6 +15,7 @@ kinds_of() {
                 "$1/$root?pretty=true"
         done | parse_discovery >"$trial_dir/kinds"
         trial_curl "$1/apis/apiregistration.k8s.io/v1/apiservices?pretty=true" | aggregated_apis >"$trial_dir/elsewhere"
+        # Wait for the API versions that are not served yet, except the aggregated ones, which never will be.
         late=$(sed -n 's/^late //p' "$trial_dir/kinds" | grep -Fxvf "$trial_dir/elsewhere")
         if [ -z "$late" ] && grep -q '^apiservices\.' "$trial_dir/kinds"; then
             break
@@ -25,6 +26,9 @@ kinds_of() {
     grep -v '^late ' "$trial_dir/kinds"
 }
 
+# Read a pretty-printed APIGroupDiscoveryList, and print the lines that kinds_of describes, such as `deployments.apps v1
+# /apis/apps/v1/deployments status`. Also print `late GROUP/VERSION` for a version whose discovery is not current. The indentation
+# tells a group's fields from those of its versions, their resources, and their verbs and subresources.
 parse_discovery() {
     awk '
         function value(    found) { found = $0; sub(/^[^:]*: "/, "", found); sub(/",?$/, "", found); return found }
@@ -43,7 +47,7 @@ parse_discovery() {
     '
 }
 
-# Print GROUP/VERSION of each aggregated API.
+# Read a pretty-printed list of APIServices, and print GROUP/VERSION of each aggregated API, which is one that has a `service`.
 aggregated_apis() {
     awk '
         function value(    found) { found = $0; sub(/^[^:]*: "/, "", found); sub(/",?$/, "", found); return found }
@@ -55,8 +59,8 @@ aggregated_apis() {
     '
 }
 
-# Set `keys` and `kinds`; fail if an object cannot be read. This requests tables without objects: the API
-# server still decodes each object, and no Secret is written to disk.
+# List all objects of every kind, and fail if one cannot be read. Sets `keys` and `kinds` to the number of etcd's keys and of kinds.
+# It requests tables without objects: the API server still decodes each object, and no Secret is written to disk.
 read_objects() {
     keys=$(trial_etcdctl get --prefix "$(storage_prefix)/" --count-only -w fields | sed -n 's/^"Count" : //p')
     kinds_of "$url" >"$trial_dir/new-kinds"
@@ -106,7 +110,8 @@ fail_too_slow() {
         "check what it waits for, then apply again; or $without_trial"
 }
 
-# fail_unreadable PATH ANSWER: name the objects of a collection that the API server cannot decode.
+# fail_unreadable PATH ANSWER_FILE: the list at PATH has failed. Request its objects one by one, and fail with the names of those
+# that the API server cannot decode. If the list only needs a webhook or an aggregated API, say so and return.
 fail_unreadable() {
     local message resource objects key name path code
     message=$(sed -n 's/.*"message":"\(.*\)","reason.*/\1/p; s/.*"message":"\(.*\)","code.*/\1/p' "$2" | head -n 1 | cut -c 1-300)

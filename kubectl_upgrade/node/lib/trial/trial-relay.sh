@@ -12,8 +12,9 @@ allowed_request="GET /api/v1/pods\\?(label|field)Selector=[A-Za-z0-9%.-]+|GET /a
 allowed_request="$allowed_request|DELETE $pods_path/$object_name\\?gracePeriodSeconds=0"
 allowed_request="$allowed_request|(POST $pods_path|PATCH $pods_path/$object_name|PATCH /api/v1/nodes/$object_name) \\{.*"
 
-# Answer messages until the client ends the session. Returns 0 for PASS, 1 for FAIL, 2 if the client stays silent, and 75 if
-# a second client begins: the first one has changed the copy.
+# Answer the client's messages until it ends the session. A message is BEGIN, which is answered with the scheduler's profile names;
+# a batch of requests; or the final PASS or FAIL. Returns 0 for PASS, 1 for FAIL, 2 if the client stays silent, and 75 for a second
+# BEGIN, because the first client has already changed the copy.
 serve_client() {
     local begun=''
     mkdir -p "$pipes" "$trial_dir/bodies" && mkfifo "$pipes/out" "$pipes/in" || return 2
@@ -55,6 +56,7 @@ relay_requests() {
         echo "a request is not allowed"
         return
     fi
+    # Turn each line `METHOD PATH [JSON]` into a section of curl's configuration. `next` separates the sections.
     awk -v url="$url" -v directory="$trial_dir" '
         NR > 1 { print "next" }
         {

@@ -34,8 +34,8 @@ upgrade_copied_add_ons() {
     : >"$trial_dir/add-ons-upgraded"
 }
 
-# Fail if a setting is lost that the plan does not name: someone has set it since the plan was made. Meanwhile, `server` is the
-# URL of the trial's API server. Returns 1 if the check was skipped.
+# Fail if kubeadm would overwrite a setting that the plan does not name, which means that someone has set it since the plan was
+# made. Returns 1 if the check was skipped. For the functions that it calls, `server` is the URL of the trial's API server.
 check_kept_settings() {
     local differences="$trial_dir/differences" output="$trial_dir/kubeadm-output" server="$url" object unnamed
     if ! _compare_copied_objects >"$differences" 2>"$output"; then

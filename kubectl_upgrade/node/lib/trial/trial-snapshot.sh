@@ -3,6 +3,8 @@
 
 include etcd-member
 
+# UPGRADE_CP_SNAPSHOT tells the later stages what to do with this file: `keep` writes it, and `use` reads and then deletes it. If
+# the variable is unset, the snapshot is private to the action.
 shared_snapshot=$UPGRADE_CP_KEEP/trial-snapshot
 
 # Let the next stages save their snapshot outside the private disk, and keep it.

@@ -33,7 +33,7 @@ _needed_sockets() {
     done
 }
 
-# _tunnels_to_etcd EGRESS_CONFIGURATION
+# _tunnels_to_etcd FILE: succeed if this EgressSelectorConfiguration sends the traffic to etcd through a proxy.
 _tunnels_to_etcd() {
     [ -f "$1" ] && parse_yaml "$1" 'END {
         selections = find(parse(), "egressSelections")

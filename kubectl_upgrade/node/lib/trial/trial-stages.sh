@@ -1,6 +1,9 @@
-# Enter the namespaces that isolate a trial or a forecast. An action that works on a copy of the cluster runs itself three times: on
-# the node, in new mount and PID namespaces (UPGRADE_CP_STAGE=copy), and in a new network namespace (UPGRADE_CP_STAGE=start).
-# trial-data.sh names what it provides.
+# Enter the namespaces that isolate a trial or a forecast. An action that works on a copy of the cluster runs itself in three
+# stages:
+#   1. on the node
+#   2. in new mount and PID namespaces (UPGRADE_CP_STAGE=copy)
+#   3. also in a new network namespace (UPGRADE_CP_STAGE=start)
+# The action sets the variables, and defines the function not_tried, that trial-data.sh describes.
 
 include image-files private-disk pod-root trial-capacity trial-data trial-external-etcd trial-errors etcd-external
 include trial-snapshot trial-sockets watch

@@ -18,8 +18,8 @@ remove_webhooks() {
     done
 }
 
-# The trial's API server has no webhooks and no watch cache, so it does not validate their flags and files. One that keeps them has
-# done so when it starts to serve, and needs no objects for that. Call this before remove_webhooks.
+# Start the API server once with the settings for webhooks and the watch cache, if it has any, because the trial otherwise runs
+# without them. It has validated them by the time it serves, and needs no objects for that. Call this before remove_webhooks.
 validate_omitted_settings() {
     if grep -Eq '^word --(watch.cache.sizes|audit.webhook)' "$trial_dir/kube-apiserver/pod" ||
         _has_authorization_webhook kube-apiserver; then
@@ -29,7 +29,7 @@ validate_omitted_settings() {
     fi
 }
 
-# With a blocking audit webhook, the response itself may never come.
+# Succeed once the API server completes a TLS handshake. With a blocking audit webhook, the response itself may never come.
 _apiserver_completes_handshake() {
     trial_curl --max-time "$((2 * SLOWNESS))" --output /dev/null --write-out '%{time_appconnect}' "$url/livez" | grep -q '[1-9]'
 }
@@ -46,6 +46,7 @@ _remove_stored_webhooks() {
     local key value_file
     remove_from_copy mutatingwebhookconfigurations validatingwebhookconfigurations
     mkdir -p "$trial_dir/definitions"
+    # etcdctl prints each key on one line, and its JSON on the next. awk saves each changed definition, and prints `FILE KEY`.
     trial_etcdctl get --prefix "$(storage_prefix)/apiextensions.k8s.io/customresourcedefinitions/" |
         awk -v folder="$trial_dir/definitions" '
         /^\// { key = $0 }
