@@ -40,7 +40,7 @@ def test_a_fact_with_its_libraries_is_valid_shell_and_fits_into_one_argument(nam
 def test_the_bundle_contains_all_included_files() -> None:
     bundle = node.bundle()
     for path, content in bundle.items():
-        for names in re.findall(r"\binclude ((?:[a-z-]+ ?)+)(?:;;|&&|$)", content.decode(), re.MULTILINE):
+        for names in re.findall(r"\binclude((?: [a-z-]+)+) ?(?:;;|&&|$)", content.decode(), re.MULTILINE):
             assert {f"lib/{name}.sh" for name in names.split()} <= set(bundle), path
     assert "helper.sh" in bundle
     assert not any(path.startswith("facts/") for path in bundle)
