@@ -1,4 +1,5 @@
-# What does not work on this node, and the evidence for it. model/host/health.py lists the links and states.
+# What does not work on this node, and the evidence for it. A link is one part of the chain that a working node needs, such as the
+# container runtime, the kubelet or etcd. model/host/health.py lists the links and states.
 #   down LINK STATE [DETAIL]
 #   blocked LINK TEXT            what its process is blocked on
 #   log LINK TIME TEXT           from the link's own log
@@ -24,6 +25,7 @@ unit_down() {
     unit_log "$2" | print_log log "$1"
 }
 
+# Report the container runtime if nothing listens on its socket, or if it does not answer a CRI request.
 test_runtime() {
     local cri_error
     # curl exits with 7 if it cannot connect.
@@ -41,7 +43,8 @@ test_runtime() {
     fi
 }
 
-# A kubelet that crash-loops is active for a moment after each start.
+# Fail while the kubelet has been active for less than 30 s and has not finished initializing. A kubelet that crash-loops is
+# active for a moment after each start.
 kubelet_has_settled() {
     if [ "$(unit_property kubelet ActiveState)" = active ] && ! [ "$(unit_started kubelet)" -lt $((now - 30)) ]; then
         kubelet_is_initialized
@@ -70,7 +73,8 @@ test_kubelet() {
     print_log log kubelet <"$scratch/journal"
 }
 
-# A unit named etcd counts only if the API server uses a member on this node, because it may be a leftover that must not start.
+# Report an external etcd whose unit on this node is down, or none of whose endpoints can be reached. A unit named etcd counts
+# only if the API server uses a member on this node, because it may be a leftover that must not start.
 test_external_etcd() {
     local manifest="$manifests/kube-apiserver.yaml" urls url error
     etcd_is_external && [ -e "$manifest" ] || return
@@ -96,7 +100,8 @@ test_external_etcd() {
     echo "down etcd-service unreachable $url: $(printf '%s' "$error" | one_line 300)"
 }
 
-# The kubelet of a control plane may bypass the endpoint, but admin.conf never does.
+# Report the cluster's endpoint if it does not answer from this node. On a control plane, it is taken from admin.conf, because the
+# kubelet there may bypass it.
 test_endpoint() {
     local kubeconfig=kubelet.conf server
     if [ -n "$components" ] && [ -e /etc/kubernetes/admin.conf ]; then
@@ -110,6 +115,8 @@ test_endpoint() {
     case $code in 200 | 401 | 403) ;; *) echo "down endpoint unhealthy $server: $(printf '%s' "$answer" | one_line 300)" ;; esac
 }
 
+# Report the Node object if it is missing, unreadable or not Ready, or the CNI if the Node's conditions blame the network. grep
+# extracts each condition, `{"type":"Ready","status":"False",…}`, and sed prints its message or reason.
 test_node() {
     local node why conditions
     if lacks_client_certificate /etc/kubernetes/kubelet.conf; then
@@ -130,7 +137,8 @@ test_node() {
     grep -aE ' (kubelet_node_status|controller)\.go:|Skipping pod synchronization' "$scratch/journal" | print_log log node
 }
 
-# A Node stays Ready although none of its pods can start. The kubelet tries each pod again within 15 s.
+# Report the CNI if the kubelet has failed to create a pod sandbox in the last 20 s; it retries each pod within 15 s. The Node
+# stays Ready meanwhile, although none of its pods can start. Each line of $scratch/journal starts with its time in seconds.
 test_sandboxes() {
     local failures
     failures=$(awk -v since=$((now - 20)) '$1 + 0 >= since && /"Failed to create sandbox for pod"/' "$scratch/journal")
@@ -139,8 +147,10 @@ test_sandboxes() {
     printf '%s\n' "$failures" | print_log kubelet-log cni
 }
 
-# The kubelet repeats a request for a pod's token after 122 s at the latest. Only the response is printed, because the request can be
-# a whole object. Authorization errors are left out: they are routine while an API server starts, and for pods that were deleted.
+# Print `rejected TIME TEXT` for the last request that the API server has rejected, according to the last 135 s of the kubelet's
+# log: the kubelet repeats a request for a pod's token after 122 s at the latest. Only the response is printed, because the
+# request can be a whole object. Authorization errors are left out: they are routine while an API server starts, and for pods that
+# were deleted.
 print_rejection() {
     awk -v since=$((now - 135)) '
         $1 + 0 < since || /cannot [a-z]+ resource|no relationship found|is being terminated/ { next }
@@ -152,7 +162,7 @@ print_rejection() {
         END { if (last) print "rejected", last }' "$scratch/journal"
 }
 
-# containerd 2 tells the kubelet its cgroup driver, so only 1.x can differ from it.
+# Print `cgroup-drivers KUBELET CONTAINERD` for containerd 1.x. containerd 2 tells the kubelet its driver, so they cannot differ.
 print_cgroup_drivers() {
     local driver=cgroupfs
     [ "$runtime" = containerd ] && containerd --version </dev/null 2>/dev/null | grep -Eq ' v?1\.[0-9]+\.' || return

@@ -1,15 +1,20 @@
 #!/bin/sh
-# Restore the old files of an interrupted exchange (exchange.sh). While an exchange is open, the kubelet's unit runs a copy of this
-# file before each start, so this also works after a power cut. The exchange's directory has:
+# Restore the old files of an interrupted exchange. An exchange (exchange.sh) replaces a set of files as a whole, and is open
+# until it is committed or undone. While it is open, the kubelet's unit runs a copy of this file before each start, so this also
+# works after a power cut.
+# The exchange's directory has:
 #   files   one line per file: `replaced PATH`, `added PATH`, or `stays PATH` for one that only an action restores
 #   open    BOOT PID START of the action that owns the exchange
-# With the argument `settle`, it undoes and removes the exchange of a dead action, so that the node can be released.
+#   held    exists if firewall rules may be holding connections back (hold-rules.sh)
+# Run as a script with the argument `settle`, it undoes and removes the exchange of a dead action, so that the node can be
+# released.
 # The copy must be named put-back.sh, so that every version can clean up after a run of another.
 
 restore_drop_in=/etc/systemd/system/kubelet.service.d/99-upgrade-cp.conf
 hold_name=upgrade-cp-hold
 
-# Print when a process started, in ticks since the boot. Pids are reused; pid and start together are not.
+# process_start PID: print when the process started, in ticks since the boot, or nothing if it does not exist. PIDs are reused,
+# but a PID and its start time together identify one process.
 process_start() {
     local line
     read -r line 2>/dev/null <"/proc/$1/stat" || return 0
@@ -29,6 +34,7 @@ await_exit() {
     done
 }
 
+# owner_is_running DIRECTORY: is the action that DIRECTORY/open names still running?
 owner_is_running() {
     local boot pid begun
     read -r boot pid begun <"$1/open" && [ "$boot" = "$(cat /proc/sys/kernel/random/boot_id)" ] &&
@@ -45,7 +51,8 @@ staged_path() {
     echo "${1%/*}/.upgrade-cp-new-${1##*/}"
 }
 
-# undo_exchange DIRECTORY [stays]: restore the old files; with `stays`, those files too. Idempotent, and needs no free space.
+# undo_exchange DIRECTORY [stays]: restore the replaced files, and delete the added ones. With the argument `stays`, also restore
+# the files that are listed as `stays`. Idempotent, and needs no free space.
 undo_exchange() {
     local how path old
     while read -r how path; do
@@ -61,7 +68,8 @@ undo_exchange() {
     sync_directories "$1"
 }
 
-# Flush only these directories: a sync of the whole file system would stall etcd.
+# sync_directories DIRECTORY: flush the parent directory of each path in DIRECTORY/files. A sync of the whole file system would
+# stall etcd.
 sync_directories() {
     local path
     cut -d ' ' -f 2- "$1/files" | sed 's,/[^/]*$,,' | sort -u | while IFS= read -r path; do sync -d "$path" || exit; done
@@ -73,7 +81,7 @@ remove_hold_rules() {
     remove_iptables_hold
 }
 
-# remove_iptables_hold [EXPIRY]: keep the rules that expire at that time.
+# remove_iptables_hold [EXPIRY]: remove the iptables rules of hold-rules.sh, except those that expire at that time.
 remove_iptables_hold() {
     local iptables
     for iptables in iptables ip6tables; do
@@ -83,7 +91,7 @@ remove_iptables_hold() {
     return 0
 }
 
-# _remove_from_chain IPTABLES TABLE CHAIN EXPIRY
+# _remove_from_chain IPTABLES TABLE CHAIN EXPIRY: list the chain's rules as `-A …`, and run ours again as `-D …` to delete them.
 _remove_from_chain() {
     "$1" -w 2 -t "$2" -S "$3" 2>/dev/null | grep -E -e "--comment \"?$hold_name\"? -j " |
         grep -Fv -e "--datestop $4" | sed 's/^-A/-D/; s/ *$//' | xargs -r -L 1 "$1" -w 2 -t "$2"

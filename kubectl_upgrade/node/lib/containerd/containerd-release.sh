@@ -1,6 +1,5 @@
 # Shared code of the actions that change containerd: their first steps, and the release that fetch-containerd has downloaded.
-# downloaded. Variables whose names start with `daemon` describe the running containerd; find_containerd (containerd-service.sh)
-# sets them.
+# Variables whose names start with `daemon` describe the running containerd; find_containerd (containerd-service.sh) sets them.
 
 include containerd-config containerd-service containerd-settings cri kubelet-config package-owner
 

@@ -1,4 +1,5 @@
 # The container runtime that this node's kubelet uses, and its images.
+# Call find_runtime before the functions that list or pull images: they read `client`, `endpoint` and `image_endpoint`.
 
 include common containerd-settings cri kubelet-config probe-cache yaml time-limits
 
@@ -11,7 +12,9 @@ runtime_endpoint() {
     printf '%s\n' "$socket"
 }
 
-# Sets `endpoint`, `image_endpoint`, and `client`: the binary that lists and pulls images, which is crictl, ctr, curl or none.
+# Set `endpoint` and `image_endpoint` to the URLs of the kubelet's runtime service and image service, which are usually the same,
+# and `client` to the binary that lists and pulls images: crictl, ctr, curl or none. An endpoint with unexpected characters is
+# discarded: `endpoint` is then empty.
 find_runtime() {
     local kubelet_flags
     load_kubelet_flags
@@ -58,7 +61,8 @@ run_image_client() {
     esac
 }
 
-# with_cri ENDPOINT SECONDS COMMAND…: run a function of cri.sh against that endpoint, and print its error.
+# with_cri ENDPOINT SECONDS COMMAND…: run a function of cri.sh against that endpoint, and print its error, if any. It provides
+# that function with `cri_socket`, the time limit `cri_seconds`, and a temporary directory `scratch`.
 with_cri() {
     local cri_socket="${1#unix://}" cri_seconds="$2" cri_error='' scratch code
     shift 2

@@ -24,6 +24,9 @@ containerd_version() {
 
 # flatten_settings VERSION: convert the configuration on stdin to a form that is the same for 1.x and 2.x: one line `KEY<tab>VALUE` for
 # each setting that is not empty, without quotes. The keys of the CRI plugins start with `cri.`. Values include passwords.
+# For example, `snapshotter = "overlayfs"` in [plugins."io.containerd.grpc.v1.cri".containerd] becomes
+# `cri.snapshotter<tab>overlayfs`. Settings that are false or 0 count as empty. In awk, `cri` matches the names of this version's
+# CRI plugins, or of all versions' if VERSION is empty, and `section` is the prefix for the keys of the current table.
 flatten_settings() {
     awk -v version="$1" '
         # A dump also repeats the sections that this version ignores.
@@ -47,6 +50,8 @@ flatten_settings() {
 # the output of flatten_settings. Since 2.1 it pulls with its transfer service, unless a setting prevents that
 # (CheckLocalImagePullConfigs in internal/cri/config/config.go). That service takes a list for a single directory:
 # https://github.com/containerd/containerd/issues/12808
+# In awk, since(N) is true for version 2.N or later, or if the version is unknown. `pulls_itself` means that the CRI plugin pulls
+# without the transfer service, and so splits config_path at its colons.
 effective_hosts_directories() {
     awk -F '\t' -v version="$1" '
         function since(minor) { split(version, parts, "."); return version == "" || parts[1] * 100 + parts[2] >= 200 + minor }
@@ -62,7 +67,7 @@ effective_hosts_directories() {
         }'
 }
 
-# The same for this node's containerd.
+# Print the directories in which this node's containerd looks for a registry's hosts.toml, in order.
 hosts_directories() {
     set -- "$(containerd_version containerd)"
     containerd_settings | flatten_settings "$1" | effective_hosts_directories "$1"

@@ -4,12 +4,14 @@
 
 include common
 
-# A message is a string of octal escapes, which has five characters for each byte.
+# _escaped BYTE…: print these decimal numbers as octal escapes for `printf %b`, such as \0012 for 10. A MESSAGE in this file is a
+# protobuf message in that form, so it has five characters for each byte.
 _escaped() {
     printf '\\0%03o' "$@"
 }
 
-# message_field NUMBER MESSAGE: encode a field of less than 16 KiB.
+# message_field NUMBER MESSAGE: print a length-delimited protobuf field of less than 16 KiB: its key (the field number and wire
+# type 2), its size as a varint, and its content.
 message_field() {
     local size=$((${#2} / 5))
     _escaped $(($1 << 3 | 2))
@@ -17,13 +19,14 @@ message_field() {
     printf '%s' "$2"
 }
 
-# text_field NUMBER TEXT
+# text_field NUMBER TEXT: print a protobuf field with this string, or nothing if it is empty.
 text_field() {
     # shellcheck disable=SC2046 # a list of numbers
     [ -z "$2" ] || message_field "$1" "$(_escaped $(printf '%s' "$2" | od -An -v -tu1))"
 }
 
 # call_cri SERVICE/METHOD [MESSAGE]: write the response to $scratch/response. On failure, set `cri_error` and return 1.
+# gRPC prefixes the request and the response with five bytes: a compression flag, and the size in four bytes.
 call_cri() {
     local message="${2-}" size
     size=$((${#message} / 5))
@@ -40,29 +43,34 @@ call_cri() {
     return 1
 }
 
-# containerd refuses this call until it has loaded its containers and images.
+# Does the runtime answer a Status request? containerd refuses it until it has loaded its containers and images.
 cri_is_ready() {
     call_cri RuntimeService/Status
 }
 
-# Print the response, which includes the runtime's settings as JSON. They may hold passwords.
+# Print the raw response to Status with verbose=true (the bytes 8 1). It includes the runtime's settings as JSON, which may hold
+# passwords.
 cri_verbose_status() {
     call_cri RuntimeService/Status "$(_escaped 8 1)" && cat "$scratch/response"
 }
 
 # Print the cgroup driver that the runtime reports to the kubelet. Returns 1 for containerd 1.x, which reports none.
+# The response ends with the bytes 08 01 for cgroupfs. systemd is the enum's value 0, which protobuf omits.
 cri_cgroup_driver() {
     call_cri RuntimeService/RuntimeConfig || return 1
     case $(od -An -v -tx1 "$scratch/response") in *'08 01') echo cgroupfs ;; *) echo systemd ;; esac
 }
 
+# Print the IDs of all images, sorted.
 cri_image_ids() {
-    # G is the length of an ID
+    # In protobuf, a string follows its length. An ID has 71 bytes, and 71 is the ASCII code of G.
     call_cri ImageService/ListImages && grep -aoE 'Gsha256:[0-9a-f]{64}' "$scratch/response" | cut -c 2- | sort -u
 }
 
-# cri_list SERVICE/METHOD FIELDS: print `ITEM FIELD VALUE` for the strings and numbers in the items of a list. FIELDS is a pattern for
-# their numbers.
+# cri_list SERVICE/METHOD FIELDS: call a method that returns a list, and print `ITEM FIELD VALUE` for the strings and numbers in
+# its items. ITEM counts from 0, and FIELD is a protobuf field number that matches the pattern FIELDS, such as `1|4`.
+# od skips gRPC's prefix. In awk, `bytes` is the response, `at` the read position, and `end` the end of the current item. varint()
+# reads one number and advances `at`. A field's key is its number times 8, plus its wire type.
 cri_list() {
     call_cri "$1" || return 1
     od -An -v -j 5 -tu1 "$scratch/response" | LC_ALL=C awk -v wanted="^($2)\$" '
@@ -88,7 +96,8 @@ cri_list() {
         }'
 }
 
-# cri_has_image IMAGE: the response for a missing image is an empty message, which has only the five bytes of gRPC's prefix.
+# cri_has_image IMAGE: does the runtime have it? The response for a missing image is an empty message, which has only the five
+# bytes of gRPC's prefix.
 cri_has_image() {
     call_cri ImageService/ImageStatus "$(message_field 1 "$(text_field 1 "$1")")" && [ "$(wc -c <"$scratch/response")" -gt 5 ]
 }
