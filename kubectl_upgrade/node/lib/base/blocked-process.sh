@@ -2,7 +2,8 @@
 
 include common
 
-# _blocked_threads PID…: print `THREAD FUNCTION` for each thread that sleeps uninterruptibly, or waits for a file server.
+# _blocked_threads PID…: print the ID of each thread that sleeps uninterruptibly or waits for a file server, and the kernel function that
+# it waits in (its wchan), or 0 if that is unknown.
 _blocked_threads() {
     local pid thread channel
     for pid in "$@"; do
@@ -17,8 +18,9 @@ _blocked_threads() {
     done
 }
 
-# _hung_mounts: print the network and FUSE mounts that do not answer. A request to one may be impossible to kill, so this never
-# waits for one. A process that has exited has no command line.
+# _hung_mounts: print `PATH (TYPE)` for each network or FUSE mount that does not answer. It starts a `stat` for each in the background,
+# and reports those that still run two seconds later; a process that has exited has no command line. Such a request may be impossible to
+# kill, so this never waits for one.
 _hung_mounts() {
     local requests pid mount type
     requests=$(awk '$3 ~ /^(nfs4?|cifs|smb3|ceph|lustre|9p|fuse|fuse\..*)$/ { print $2, $3 }' /proc/self/mounts | sort -u | head -n 200 |
@@ -36,8 +38,8 @@ _hung_mounts() {
     done
 }
 
-# blocked_on NAME PID…: print one line, or nothing if the process does not seem to be blocked. A kubelet reads every mount of the
-# node when it starts, so a mount that hangs is always named for it.
+# blocked_on NAME PID…: print one line that says what the processes of the component NAME are blocked on, or nothing if they do not seem
+# to be blocked. A kubelet reads every mount of the node when it starts, so a mount that hangs is always named for it.
 blocked_on() {
     local name="$1" before channels mounts='' count
     shift

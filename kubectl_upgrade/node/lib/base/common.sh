@@ -1,4 +1,4 @@
-# Small helpers for both facts and actions.
+# Small helpers for both facts and actions. A fact is a script that only reads a node, and an action is one that changes it.
 
 include probe-cache time-limits
 
@@ -6,19 +6,19 @@ kubernetes_components='kube-apiserver kube-controller-manager kube-scheduler'
 # shellcheck disable=SC2034 # not every script uses it
 all_components="etcd $kubernetes_components"
 
-# die MESSAGE: end a fact with an error.
+# die MESSAGE: print the message on stderr, and exit with 1. This is how a fact reports an error.
 die() {
     printf '%s\n' "$1" >&2
     exit 1
 }
 
-# one_line [LENGTH]: join the lines on stdin for an error message.
+# one_line [LENGTH]: join the lines on stdin with spaces for an error message, and cut the result to LENGTH bytes, 600 by default.
 one_line() {
     LC_ALL=C awk -v most="${1:-600}" \
         'length(text) < most { text = substr(text $0 " ", 1, most) } END { sub(/ +$/, "", text); if (NR) print text }'
 }
 
-# last_line TEXT
+# last_line TEXT: print its last line, shortened for an error message.
 last_line() {
     printf '%s\n' "$1" | tail -n 1 | cut -c 1-300
 }
@@ -88,7 +88,7 @@ export_systemd_answers() {
     export UPGRADE_CP_KUBELET_UNIT UPGRADE_CP_SYSTEMD_ENVIRONMENT
 }
 
-# free_kib DIRECTORY
+# free_kib DIRECTORY: print the available space of its file system, in KiB.
 free_kib() {
     df -Pk "$1" </dev/null | awk 'NR == 2 { print $4 }'
 }

@@ -11,6 +11,7 @@ kubelet_binary() {
 _kubelet_binary() {
     local unit started running
     unit=$(systemctl show kubelet --property=ExecStart --property=MainPID </dev/null 2>/dev/null)
+    # systemctl prints `ExecStart={ path=/usr/bin/kubelet ; argv[]=… }` and `MainPID=1234`.
     started=$(printf '%s\n' "$unit" | sed -n 's/^ExecStart={ path=\([^ ;]*\) ;.*/\1/p' | tail -n 1)
     if [ "${started##*/}" = kubelet ] && [ "$(head -c 2 "$started" 2>/dev/null)" != '#!' ]; then
         echo "$started"

@@ -1,5 +1,6 @@
-# Share expensive results between the facts of one probe. probe.sh creates the directory PROBE_CACHE in /run, and removes it when it
-# exits. Actions have no cache, because they change the node.
+# Share expensive results between the facts of one probe. A fact is a script that only reads a node, and a probe runs several of them in
+# one call. probe.sh creates the directory PROBE_CACHE in /run, and removes it when it exits. Actions have no cache, because they change
+# the node.
 
 # cached KEY COMMAND…: run the command, unless it has already succeeded under this key in this probe; then repeat its stdout. The
 # command must not set variables for the caller. If the cache cannot be written, the command runs every time.

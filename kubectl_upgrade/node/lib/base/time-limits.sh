@@ -4,7 +4,8 @@
 # Run a command under with_timeout, and limit a wait with retry_for, or with set_deadline and before_deadline.
 
 export SLOWNESS="${SLOWNESS:-1}"
-# when the clock of waits was last adjusted, and how many milliseconds it has lost to slowness
+# The state of track_slowness: the uptime in seconds at which it last measured, and how many milliseconds `wait_clock` had fallen behind
+# the real clock by then.
 _adjusted_at='' _lost_ms=0
 
 seconds_since_boot() {
@@ -23,7 +24,7 @@ measure_slowness() {
         SLOWNESS=1
 }
 
-# Tell the client, which multiplies its own limits for this node (world/nodes/helper_client.py).
+# Print SLOWNESS for the client, which multiplies its own time limits for this node by it (world/nodes/helper_client.py).
 report_slowness() {
     echo "upgrade-cp-slowness $SLOWNESS"
 }
@@ -42,7 +43,8 @@ track_slowness() {
     wait_clock=$(((_adjusted_at * 1000 - _lost_ms + elapsed * 1000 / SLOWNESS) / 1000))
 }
 
-# with_timeout SECONDS BINARY ARGUMENT…: like `timeout`, but report a timeout. Otherwise the last output would pass for the error.
+# with_timeout SECONDS BINARY ARGUMENT…: run the binary under `timeout` for SECONDS times SLOWNESS, and return the exit code. A timeout is
+# reported on stderr, because the binary's last output would otherwise be mistaken for the error.
 with_timeout() {
     local seconds="$1"
     shift
@@ -59,12 +61,13 @@ report_timeout() {
     return "$1"
 }
 
-# set_deadline SECONDS: set `deadline`, which the caller declares as local.
+# set_deadline SECONDS: set `deadline` to that many seconds from now on `wait_clock`. The caller declares the variable as local.
 set_deadline() {
     track_slowness
     deadline=$((wait_clock + $1))
 }
 
+# Return 0 until the `deadline` from set_deadline has passed.
 before_deadline() {
     track_slowness
     [ "$wait_clock" -lt "$deadline" ]
@@ -93,7 +96,8 @@ retry_for_exactly() {
     done
 }
 
-# await_lock DESCRIPTOR: wait 20 s for another call of ours to release its lock.
+# await_lock DESCRIPTOR: lock the file that is open on this descriptor. Waits up to 20 s, longer on a slow node, for another process to
+# release it, and then returns 1.
 await_lock() {
     if ! flock -n "$1"; then
         measure_slowness && flock -w "$((20 * SLOWNESS))" "$1"

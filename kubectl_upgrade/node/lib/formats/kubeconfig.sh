@@ -5,16 +5,21 @@ include common yaml time-limits
 # shellcheck disable=SC2034 # not every script uses it
 config_maps=/api/v1/namespaces/kube-system/configmaps
 
-# _parse_kubeconfig FILE PROGRAM [AWK_OPTION…]: parse_yaml, with the nodes `cluster` and `user` of the current context.
+# _parse_kubeconfig FILE PROGRAM [AWK_OPTION…]: run an awk program like parse_yaml (yaml.sh), but with the file already parsed. PROGRAM
+# can use the functions below, and `cluster` and `user`, the IDs of the cluster and the user of the current context.
 _parse_kubeconfig() {
     local file="$1" program="$2"
     shift 2
     KUBECONFIG_FILE=$file parse_yaml "$file" '
+        # Return the ID of the context, cluster or user with this name, or 0. For example, entry("user", "admin") finds the mapping under
+        # `user` in `users: [{name: admin, user: {...}}]`.
         function entry(what, name,    list, i) {
             list = find(root, what "s")
             for (i = 1; i <= size[list]; i++) if (get(items[list, i], "name") == name) return find(items[list, i], what)
             return 0
         }
+        # Return a field of the current cluster or user, or "". The server gets a scheme and loses trailing slashes, and a relative path
+        # is resolved against the directory of the kubeconfig.
         function setting(name,    s, directory) {
             s = get(name ~ /^(server|certificate-authority(-data)?)$/ ? cluster : user, name)
             if (s == "") return s
@@ -23,7 +28,9 @@ _parse_kubeconfig() {
             directory = ENVIRON["KUBECONFIG_FILE"]; sub(/[^\/]*$/, "", directory)
             return directory s
         }
+        # Return where a certificate or key is: `data BASE64` if it is embedded, or else `file PATH`, with an empty PATH if it is unset.
         function pem_source(name) { return setting(name "-data") != "" ? "data " setting(name "-data") : "file " setting(name) }
+        # Does the user have a token or a credential plugin instead of a client certificate?
         function lacks_certificate() {
             return pem_source("client-certificate") == "file " &&
                 (!is_null(find(user, "exec")) || get(user, "token") get(user, "tokenFile") != "")
@@ -45,7 +52,7 @@ kubeconfig_pem() {
     _print_pem "$(_parse_kubeconfig "$1" 'END { print pem_source(wanted) }' -v wanted="$2")"
 }
 
-# _print_pem SOURCE: that is `data BASE64` or `file PATH`.
+# _print_pem SOURCE: print the certificate or key that SOURCE refers to, which is `data BASE64` or `file PATH`.
 _print_pem() {
     case $1 in
         data*) printf '%s' "${1#data }" | base64 -d ;;
@@ -53,8 +60,8 @@ _print_pem() {
     esac 2>/dev/null
 }
 
-# _pem_sources FILE: print those of the CA, the client certificate and its key, separated by tabs. Returns 2 if the user has another
-# kind of credential. One call reads all three, because API requests are frequent.
+# _pem_sources FILE: print the SOURCE of the CA, of the client certificate and of its key, separated by tabs. Returns 2 if the user has
+# another kind of credential. One call reads all three, because API requests are frequent.
 _pem_sources() {
     _parse_kubeconfig "$1" 'END {
         if (lacks_certificate()) exit 2
@@ -72,7 +79,8 @@ with_server() {
     _parse_kubeconfig "$1" 'END { change(find(cluster, "server"), url); print_changed() }' -v url="$2"
 }
 
-# with_client_certificate FILE PATH: the same for a file that has the user's certificate and key, which replaces embedded ones.
+# with_client_certificate FILE PATH: print the kubeconfig with client-certificate and client-key both set to PATH, a PEM file that has the
+# certificate and its key. Embedded ones (client-key-data) are replaced too. Returns 1 if that is not possible.
 with_client_certificate() {
     PEM_FILE=$2 _parse_kubeconfig "$1" 'END {
         for (n = 1; n <= size[user]; n++) {
@@ -102,6 +110,8 @@ curl_as() {
     fi
     client=${sources#*"$tab"}
     shift
+    # Each pipe arrives on stdin. `3<&0` keeps that of the CA as descriptor 3, `4<&0` that of the certificate as 4, and the key stays on
+    # stdin.
     _print_pem "${sources%%"$tab"*}" | {
         _print_pem "${client%%"$tab"*}" | {
             _print_pem "${client#*"$tab"}" |

@@ -1,4 +1,4 @@
-# The reader and the writer of static pod manifests, in YAML or JSON. A container is selected by its name.
+# Read and edit static pod manifests, in YAML or JSON. COMPONENT, such as kube-apiserver, names both the manifest and the container in it.
 # FILE defaults to the component's manifest on this node. If a file or a value is missing, nothing is printed.
 
 include common probe-cache yaml
@@ -22,22 +22,23 @@ static_pod() {
     _print_pod "$1" "$2" -v on_error='unreadable line '
 }
 
-# manifest_value COMPONENT KEY [FILE]: print the values of the lines of static_pod that start with KEY.
+# manifest_value COMPONENT KEY [FILE]: print the rest of each line of static_pod that starts with KEY, a regular expression. For example,
+# `manifest_value etcd word` prints etcd's command line, one argument per line.
 manifest_value() {
     _print_pod "${3:-$manifests/$1.yaml}" "$1" -v prefix="$2 " || true
 }
 
-# manifest_image COMPONENT [FILE]
+# manifest_image COMPONENT [FILE]: print the image of the component.
 manifest_image() {
     manifest_value "$1" image "${2-}"
 }
 
-# manifest_tag COMPONENT [FILE]: an image that is named only by its digest has no tag.
+# manifest_tag COMPONENT [FILE]: print the tag of that image, such as v1.35.4; nothing if it is named only by its digest.
 manifest_tag() {
     manifest_image "$@" | sed -n 's/@.*//; s,.*:\([^/]*\)$,\1,p'
 }
 
-# manifest_flag COMPONENT NAME [FILE]
+# manifest_flag COMPONENT NAME [FILE]: print the value of the component's flag --NAME.
 manifest_flag() {
     manifest_value "$1" word "${3-}" | flag_value "$2"
 }
@@ -62,8 +63,12 @@ host_path() {
 }
 
 # host_path_in_pod PATH: the same, for the output of static_pod on stdin.
+# The mount with the longest mountPath that contains PATH applies. In the awk program, `value` is the path at the end of the current line.
+# `longest`, `name`, `line` and `below` are the path length, volume name, line number and subPath of the best mount so far. The volumes
+# come after all mounts.
 host_path_in_pod() {
     awk -v path="$1" '
+        # Normalize a path to the form /a/b/, so that a prefix matches only whole directory names.
         function clean(p) { p = "/" p "/"; gsub(/\/(\.?\/)+/, "/", p); return p }
         { value = $0; sub($1 == "subpath" ? "^[^ ]+ " : "^[^ ]+ [^ ]+ [^ ]+ ", "", value); value = clean(value) }
         $1 == "mount" && index(clean(path), value) == 1 && length(value) > longest {
@@ -73,7 +78,8 @@ host_path_in_pod() {
         $1 == "volume" && $2 == name { found = clean(value below substr(clean(path), longest)); print substr(found, 1, length(found) - 1) }'
 }
 
-# flag_value NAME: print the value of --NAME, given one argument per line. If the flag is repeated, the last one counts.
+# flag_value NAME: read one argument per line, and print the value of `--NAME=VALUE` or `--NAME VALUE`. If the flag is repeated, the last
+# one counts.
 flag_value() {
     awk -v flag="^--$1" '
         $0 ~ (flag "$") && (getline) > 0 { last = $0 "\n" }
@@ -82,11 +88,12 @@ flag_value() {
     '
 }
 
-# set_manifest_tag COMPONENT TAG FILE: change the image and no other byte. This also drops a digest, which would override the tag.
-# Pass a copy: the write is not atomic.
+# set_manifest_tag COMPONENT TAG FILE: set the tag of the component's image in FILE, and change no other byte. This also drops a digest,
+# which would override the tag. Pass a copy: the write is not atomic.
 set_manifest_tag() {
     local repository text
     repository=$(manifest_image "$1" "$3" | sed 's/@.*//; s,:[^/]*$,,')
+    # The final dot protects trailing newlines from the command substitution.
     text=$(parse_yaml "$3" 'END {
         containers = find(parse(), "spec/containers")
         for (n = 1; get(items[containers, n], "name") != wanted; n++) if (n >= size[containers]) exit 1
@@ -95,14 +102,16 @@ set_manifest_tag() {
     }' -v wanted="$1" -v image="$repository:$2" && echo .) && printf '%s' "${text%.}" >"$3"
 }
 
-# _print_pod FILE CONTAINER AWK_OPTION…: with the variable `prefix`, print only the lines that start with that pattern, without it.
+# _print_pod FILE CONTAINER AWK_OPTION…: print the lines that static_pod describes. With `-v prefix=PATTERN`, print only those that start
+# with the pattern, and remove it from them. See parse_yaml (yaml.sh) for get, find, items and the other names.
 _print_pod() {
     local file="$1" container="$2"
     shift 2
     parse_yaml "$file" '
         function emit(line) { if (prefix == "" || sub("^" prefix, "", line)) print line }
+        # Print the line `what s`, unless the value `s` is empty.
         function show(what, s) { if (s != "") emit(index(what s, "\n") ? "unreadable a value of several lines" : what " " s) }
-        # Store the items of a list in the array found, and return their number.
+        # Store the IDs of the items of the list at `path` in the array `found`, and return their number.
         function each(id, path, found,    i) {
             id = find(id, path)
             for (i = 1; i <= size[id]; i++) found[i] = items[id, i]

@@ -1,12 +1,21 @@
-# The reader of systemd's units and environment files, and the writer of flags in the latter. Nothing is evaluated by a shell.
-# See EnvironmentFile= in systemd.exec(5), and "Command lines" in systemd.service(5).
+# Read systemd units and environment files, and edit the flags in an environment file. Nothing is evaluated by a shell. See
+# EnvironmentFile= in systemd.exec(5), and "Command lines" in systemd.service(5). The kubelet's files look like this:
+#   a unit or drop-in     EnvironmentFile=-/var/lib/kubelet/kubeadm-flags.env
+#                         ExecStart=/usr/bin/kubelet $KUBELET_KUBEADM_ARGS
+#   an environment file   KUBELET_KUBEADM_ARGS="--node-ip=192.0.2.1 --v=2"
 
-# _parse_systemd PROGRAM FILE…: run an awk program that can use the functions below.
+# _parse_systemd PROGRAM FILE…: run an awk program that can use the functions below. They share these global variables:
+#   value[NAME], origin[NAME]   the value of an environment variable, and the file that sets it
+#   from[NAME], to[NAME]        the number of bytes of an environment file before the start of the assignment, and before its end
+#   rest                        the part of the environment file that has not been read yet
+#   systemd                     the version of systemd, once it has been needed; 0 if it is unknown
+# Parameters after a wide gap are local variables, and \047 is a single quote.
 _parse_systemd() {
     local program="$1"
     shift
     LC_ALL=C awk '
-        # Split text into words: white space separates, quotes group, a backslash escapes the next character.
+        # Split text into words, store them in the array `found`, and return their number. White space separates, quotes group, and a
+        # backslash escapes the next character. `quote` is the open quote, and `begun` is true inside a word, even an empty one.
         function words(text, found,    count, at, length_, c, quote, word, begun) {
             length_ = length(text)
             for (at = 1; at <= length_; at++) {
@@ -28,7 +37,7 @@ _parse_systemd() {
             close(file)
             return text
         }
-        # Before systemd 254, a backslash at the end of a comment continued it.
+        # Does a backslash at the end of a comment continue it on the next line? It did before systemd 254.
         function comments_continue(    command, line, parts) {
             if (systemd == "") {
                 command = "systemctl --version 2>/dev/null </dev/null"; command | getline line; close(command)
@@ -36,8 +45,10 @@ _parse_systemd() {
             }
             return systemd && systemd < 254
         }
+        # Remove `count` bytes from the start of `rest`, and return them.
         function take(count,    taken) { taken = substr(rest, 1, count); rest = substr(rest, count + 1); return taken }
-        # A value is any number of quoted parts, followed by an unquoted one in which quotes have no meaning.
+        # Read the value after NAME= from `rest`, and return it decoded. It is any number of quoted parts (the first loop), followed by an
+        # unquoted one in which quotes have no meaning (the second loop). Backslashes work as in a shell.
         function read_value(    result, c) {
             for (sub(/^[ \t]+/, "", rest); rest ~ /^["\047]/; sub(/^[ \t]+/, "", rest)) {
                 if (take(1) == "\047") { match(rest, /^[^\047]*/); result = result take(RLENGTH) }
@@ -58,7 +69,7 @@ _parse_systemd() {
             sub(/[ \t]+$/, "", c)
             return result c
         }
-        # Set value[NAME] and origin[NAME] for each variable of an environment file. from[NAME] and to[NAME] enclose its assignment.
+        # Parse the text of an environment file, and set value, origin, from and to for each variable. Comments start with # or ;.
         function read_environment(text, file,    name, start) {
             for (rest = text; match(rest, /[^ \t\r\n]/); ) {
                 take(RSTART - 1); start = length(text) - length(rest)
@@ -79,6 +90,7 @@ _parse_systemd() {
 parse_unit() {
     # shellcheck disable=SC2016 # a program of awk
     _parse_systemd '
+        # Record the variables of a line Environment="A=1" B=2.
         function assign(text, file,    found, count, i, at) {
             count = words(text, found)
             for (i = 1; i <= count; i++) {
@@ -88,17 +100,19 @@ parse_unit() {
             }
         }
         function show(file, argument) { gsub(/[\t\r\n]/, " ", argument); print file "\t" argument }
-        # The shell expands a wildcard only in a path that has no other special character.
+        # Append the files of an EnvironmentFile= to environment[1..files]. A wildcard is expanded by a shell, and therefore only in a
+        # path that has no other special character.
         function add_files(pattern,    command, path) {
             if (pattern !~ /[[*?]/ || pattern !~ /^\/[][*?A-Za-z0-9\/._@-]*$/) { environment[++files] = pattern; return }
             command = "ls -d " pattern " 2>/dev/null"
             while ((command | getline path) > 0) environment[++files] = path
             close(command)
         }
+        # Skip comments, and collect a setting in `line`, which continues after a trailing backslash.
         /^[ \t]*[#;]/ { next }
         { sub(/\r$/, ""); line = line $0 }
         sub(/\\$/, " ", line) { next }
-        # blanks around the first = are ignored; an empty value resets the setting
+        # Blanks around the first = are ignored. An empty value resets a setting, and a - before a file name makes the file optional.
         { sub(/^[ \t]+/, "", line); sub(/[ \t]+$/, "", line); sub(/[ \t]*=[ \t]*/, "=", line) }
         line == "Environment=" { split("", value); split("", origin) }
         line ~ /^Environment=./ { assign(substr(line, 13), FILENAME) }
@@ -109,6 +123,8 @@ parse_unit() {
         END {
             # EnvironmentFile= overrides Environment=
             for (n = 1; n <= files; n++) read_environment(read_file(environment[n]), environment[n])
+            # `started` is the last ExecStart, and `unit` its file. After the binary, ${NAME} is one argument, $NAME is split into words,
+            # and anything else is literal.
             total = words(started, arguments)
             for (n = 2; n <= total; n++) {
                 variable = arguments[n]
@@ -128,10 +144,12 @@ parse_unit() {
 # comments are kept. Returns 1 if systemd would read the result differently.
 with_flags() {
     FILE=$1 VARIABLE=$2 REMOVED=$3 ADDED=$4 _parse_systemd '
+        # Return `s` with a backslash before each character that matches the pattern `special`.
         function escaped(s, special,    result) {
             for (; match(s, special); s = substr(s, RSTART + 1)) result = result substr(s, 1, RSTART - 1) "\\" substr(s, RSTART, 1)
             return result s
         }
+        # Append an argument to `flags`, the new value of the variable, so that it stays one word.
         function add(argument) {
             flags = flags (flags == "" ? "" : " ") (argument == "" ? "\047\047" : escaped(argument, "[ \t\r\n\"\047\\\\]"))
         }
@@ -140,6 +158,7 @@ with_flags() {
             for (n = words(ENVIRON["REMOVED"], parts); n > 0; n--) removed["--" parts[n]] = 1
             total = words(value[variable], parts)
             for (n = 1; n <= total; n++) {
+                # A flag is `bare` if it has no =. If such a flag is removed, so is the next word, unless that is a flag too.
                 flag = parts[n]; bare = !sub(/=.*/, "", flag); gsub(/_/, "-", flag)
                 if (!(flag in removed)) add(parts[n])
                 else if (bare && parts[n + 1] !~ /^--?[A-Za-z]/) n++
@@ -147,7 +166,9 @@ with_flags() {
             total = words(ENVIRON["ADDED"], parts)
             for (n = 1; n <= total; n++) add(parts[n])
             line = variable "=\"" escaped(flags, "[\"\\\\`$]") "\""
+            # Replace the assignment, or add it as the first line.
             content = variable in from ? substr(content, 1, from[variable]) line substr(content, to[variable] + 1) : line "\n" content
+            # Parse the result again, and check that every variable has the intended value.
             value[variable] = flags
             for (flag in value) wanted[flag] = value[flag]
             split("", value); read_environment(content)

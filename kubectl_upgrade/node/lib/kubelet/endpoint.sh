@@ -12,6 +12,7 @@ host_of() {
     printf '%s\n' "${1#https://}" | sed 's/:[0-9]*$//; s/[][]//g'
 }
 
+# addresses_of HOST: print the IP addresses that it resolves to on this node, one per line.
 addresses_of() {
     timeout "$((5 * SLOWNESS))" getent ahosts "$1" </dev/null | cut -d ' ' -f 1 | sort -u
 }

@@ -2,7 +2,8 @@
 
 include common kubeconfig
 
-# kubelet_api PATH [CURL_ARGUMENT…]: like call_api. Sets `why` if it fails.
+# kubelet_api PATH [CURL_ARGUMENT…]: request an API path such as /readyz, and set `answer` to the body of the response. If the request
+# fails, set `why` to an error message and return 1.
 kubelet_api() {
     local url code
     url=$(kubeconfig_value /etc/kubernetes/kubelet.conf server)$1

@@ -39,6 +39,7 @@ kubelet_process_args() {
 kubelet_args() {
     local args
     args=$(kubelet_unit_args)
+    # The second pattern matches the argument --config, but not --config-dir.
     case $args in
         *'$'* | *%[A-Za-z]*) ;;
         *'	--config'[!_-]*) printf '%s\n' "$args" && return ;;
@@ -50,6 +51,8 @@ kubelet_args() {
 }
 
 # Convert arguments on stdin to NAME<tab>VALUE<tab>FILE, one line for each flag. `--a_b c` means `--a-b=c`, and `--a` is `--a=true`.
+# The input lines are FILE<tab>ARGUMENT, and NAME has no leading dashes. awk holds each flag back until it sees the next one, because a
+# `bare` flag, one without =, may get its value from the following line.
 as_flags() {
     awk -F '\t' '
         function flush() { if (name != "") print name "\t" (bare ? "true" : value) "\t" file }

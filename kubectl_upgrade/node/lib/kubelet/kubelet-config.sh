@@ -3,7 +3,8 @@
 
 include kubelet-args probe-cache yaml
 
-# Sets `kubelet_flags`, so that the functions below do not query systemd each time.
+# Set `kubelet_flags` to the kubelet's flags, as lines NAME<tab>VALUE<tab>FILE. The functions below load them if that variable is empty,
+# so a caller that needs several settings calls this first, to query systemd only once.
 load_kubelet_flags() {
     kubelet_flags=$(cached kubelet-flags _kubelet_flags)
 }
@@ -41,6 +42,7 @@ kubelet_drop_ins() {
 kubelet_setting() {
     local kubelet_flags="${kubelet_flags-}" file
     [ -n "$kubelet_flags" ] || load_kubelet_flags
+    # Without the flag, search the files from the last drop-in back to the --config file. The first that has the field wins.
     kubelet_flag "${2-}" || { kubelet_flag config && kubelet_drop_ins; } | tac | while IFS= read -r file; do
         if yaml_value "$file" "$1" </dev/null; then
             break

@@ -13,16 +13,18 @@ eviction_threshold_kib() {
     } | _highest_kib "$2"
 }
 
-# image_collection_kib CAPACITY_KIB: print the free space below which the kubelet deletes unused images. It rounds the free share down,
-# so the default of 85 means 16%. 100 disables the collection.
+# image_collection_kib CAPACITY_KIB: print the free space in KiB below which the kubelet deletes unused images. The kubelet rounds the
+# free percentage down, so the default imageGCHighThresholdPercent of 85 applies below 16% free. 100 disables the collection, and prints
+# 0.
 image_collection_kib() {
     kubelet_setting imageGCHighThresholdPercent image-gc-high-threshold | awk -v capacity="$1" -v used=85 '
         /^[0-9]+$/ { used = $0 }
         END { printf "%.0f\n", (used == 100 ? 0 : capacity * (101 - used) / 100) }'
 }
 
-# _eviction_setting FIELD FLAG SIGNAL: print the signal's value in that map. The flag replaces the whole map, but a drop-in is merged
-# into it, and deletes an entry with null.
+# _eviction_setting FIELD FLAG SIGNAL: print the threshold of a signal, such as 100Mi or 10%, or nothing if it has none. It comes from a
+# field, `evictionHard: {memory.available: 100Mi}`, or from its flag, `--eviction-hard=memory.available<100Mi`. The flag replaces the
+# whole map, but a drop-in is merged into it, and deletes an entry with null. Each source prints a line, and the last one counts.
 _eviction_setting() {
     local file
     if kubelet_flag "$2" >/dev/null; then
@@ -55,7 +57,8 @@ _main_eviction_setting() {
     }' -v field="$1" -v signal="$2" -v preset="$preset" </dev/null || echo "$preset"
 }
 
-# _highest_kib CAPACITY_KIB: print the highest of the percentages and quantities on stdin. Like 0%, 100% disables a threshold.
+# _highest_kib CAPACITY_KIB: read one percentage (10%) or Kubernetes quantity (100Mi, 1G, 5e8) per line, and print the highest in KiB.
+# Like 0%, 100% disables a threshold.
 _highest_kib() {
     LC_ALL=C awk -v capacity="$1" '
         $0 != "100%" && match($0, /^\+?[0-9.]+([eE][-+]?[0-9]+)?/) {

@@ -17,6 +17,7 @@ kubelet_healthz() {
     fi
 }
 
+# Print how often systemd has restarted the kubelet automatically.
 kubelet_restarts() {
     kubelet_property NRestarts
 }
@@ -26,7 +27,8 @@ kubelet_log() {
     with_timeout 10 journalctl --unit=kubelet --lines="${1:-20}" --output=cat --no-pager </dev/null 2>&1 | cut -c 1-500
 }
 
-# Do `state`, `healthz` and `restarts` show a healthy kubelet that systemd has not restarted since it counted `last` restarts?
+# Judge one check of kubelet_is_stable, which sets `state`, `healthz` and `restarts`. The kubelet is healthy if its unit is active,
+# healthz is ok or disabled, and the restart count equals `last`, that of the previous check, if there was one.
 kubelet_is_healthy() {
     case $healthz in ok | off) ;; *) return 1 ;; esac
     [ "$state" = active ] && [ "$restarts" = "${last:-$restarts}" ]
@@ -42,6 +44,7 @@ kubelet_is_initialized() (
         inode=$(stat -L -c %i "$registry" 2>/dev/null) || continue
         device=$(findmnt --noheadings --raw --output MAJ:MIN --target "$registry" | tail -n 1)
         [ -n "$device" ] || continue
+        # fdinfo lists each watch as `inotify wd:1 ino:INODE sdev:DEVICE …`, in hexadecimal. DEVICE is MAJOR << 20 | MINOR.
         watch=$(printf 'ino:%x sdev:%x' "$inode" "$((${device%:*} << 20 | ${device#*:}))")
         if grep -qs "^inotify .* $watch " "/proc/$pid/fdinfo/"*; then
             exit 0

@@ -17,12 +17,13 @@ _local_apiserver() (
     echo "https://$(local_host "$address"):${port:-6443}"
 )
 
-# Print a value for curl's --connect-to that bypasses held connections, even if the advertised address is behind NAT.
+# Print a value for curl's --connect-to, such as ::127.0.0.1:, that reaches the API server at the address it listens on. Such a request is
+# not blocked while connection-hold.sh holds back other clients, even if the advertised address is behind NAT.
 over_loopback() {
     echo "::$(local_host "$(manifest_flag kube-apiserver bind-address)"):"
 }
 
-# Sets `server` to its URL, and `code` and `answer` like call_api.
+# Does this node's API server answer /readyz with ok? Sets `server` to its URL, `code` to the HTTP status and `answer` to the body.
 local_apiserver_is_ready() {
     server=$(local_apiserver 2>/dev/null) && call_api kubelet.conf --max-time "$((4 * SLOWNESS))" "$server/readyz" && [ "$answer" = ok ]
 }
