@@ -143,7 +143,7 @@ class Facts:
         return {name: host for name, host in hosts if isinstance(host, HostFacts)}
 
     @property
-    def goes_on_from(self) -> Version:
+    def effective_version(self) -> Version:
         """The oldest version in kubeadm-config or of an API server, taking emulation into account. The next upgrade
         starts from this version, so that it completes an unfinished hop.
         """

@@ -58,7 +58,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order.maintenance import version_to_stay_at
 from kubectl_upgrade.planner.recordable import require_recordable
 from kubectl_upgrade.planner.rollback import make_rollback_plan, newest_apiserver
-from kubectl_upgrade.planner.selection.backups import backups_of, choose_backups, target_of, with_objects
+from kubectl_upgrade.planner.selection.backups import backups_of, choose_backups, require_node_with_objects, target_of
 from kubectl_upgrade.planner.selection.containerd import with_containerd_release
 from kubectl_upgrade.planner.selection.downloaded_offers import with_downloaded_images, with_downloaded_packages
 from kubectl_upgrade.planner.selection.etcd import etcd_candidates, etcd_images
@@ -376,7 +376,7 @@ async def plan_rollback(world: World, options: Options, short_run_id: str = "") 
             f"and a registry, add --waive '{downloads_directory.name}=REASON@until=YYYY-MM-DD' instead",
         )
     target = target_of(chosen)
-    source = with_objects(chosen, names)
+    source = require_node_with_objects(chosen, names)
     saved_question = f"saved-config-maps {chosen[source].name}"
     further: tuple[str, ...] = (saved_question, "rendered", "kubelet-settings", "kubeadm-objects")
     further += ("connection-hold", "changed-files")

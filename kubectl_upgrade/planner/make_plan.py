@@ -1,4 +1,15 @@
-"""Makes the plan of an upgrade."""
+"""Makes the plan of an upgrade, or of maintenance that leaves Kubernetes at its version.
+
+A plan is a list of *hops*, each of which takes the cluster to one version. They depend on the kind of plan:
+- An upgrade has a hop for each version on the way to the target (`_upgrade_hops`).
+- A *renewal* (`options.renews`) has one hop that stays at the current version, in which kubeadm regenerates
+  configuration files or certificates (`_renewal_hops`). It has none if nothing needs to be regenerated.
+- Maintenance of the nodes (`options.maintenance`), such as OS updates, adds its steps to the hops of either kind. If
+  there are none, it gets one hop of its own (`_with_node_maintenance`).
+- `options.same_version` with neither a renewal nor maintenance gets that same hop, which only drains and uncordons.
+
+If the target is unreachable (`is_reachable`), only a renewal's hop is planned.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -69,15 +80,15 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
         facts=facts,
         check_results=check_results,
         options=options,
-        control_planes=renewal.entered(control_planes),
+        control_planes=renewal.with_new_manifests(control_planes),
         pools=pools,
     )
-    hops = _renewal_hops(basis, target, renewal)
+    hops = _renewal_hops(basis, target, renewal)  # empty unless this is a renewal
     if is_reachable(check_results):
         if not options.same_version:
-            hops = _hops(basis, start, target, managed)
+            hops = _upgrade_hops(basis, start, target, managed)
         if options.maintenance or (options.same_version and not options.renews):
-            hops = _maintained(basis, target, hops)
+            hops = _with_node_maintenance(basis, target, hops)
     plan = assemble_plan(basis, (start, target), tuple(_with_drains(basis, hop) for hop in hops))
     if plan.is_maintenance:
         managed = ManagedEntries()  # their nodes are only replaced when the version changes
@@ -92,7 +103,7 @@ def make_plan(facts: Facts, target: Version, check_results: tuple[CheckResult, .
 def _with_drains(basis: Basis, hop: Hop) -> Hop:
     """Add drains for the nodes on which a restart of the kubelet would fail pods.
 
-    Call this after `_maintained`, which would otherwise add the maintenance steps to these drains too.
+    Call this after `_with_node_maintenance`, which would otherwise add the maintenance steps to these drains too.
     """
     facts, options = basis.planned_facts, basis.options
     order = basis.order(BaseOrder, (hop.from_, hop.to))
@@ -127,8 +138,11 @@ def _reviewed_configuration(facts: Facts) -> ReviewedConfiguration:
     return ReviewedConfiguration(kubeadm_config=objects.kubeadm_config, kubelet_config=objects.kubelet_config)
 
 
-def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
-    """Add the maintenance to the upgrade's hops. If there are none, add a hop for it."""
+def _with_node_maintenance(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[Hop, ...]:
+    """Add the maintenance steps to these hops. If there are no hops, first make one that drains each node.
+
+    Returns `hops` unchanged if no node needs the maintenance.
+    """
     facts, maintenance = basis.facts, basis.options.maintenance
     if not basis.pools and all(needs_nothing(node, facts, basis.options) for node in facts.control_planes):
         return hops
@@ -141,19 +155,19 @@ def _maintained(basis: Basis, target: Version, hops: tuple[Hop, ...]) -> tuple[H
     return tuple(with_maintenance(hops, maintenance, len(facts.linux), members))
 
 
-def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries) -> tuple[Hop, ...]:
+def _upgrade_hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries) -> tuple[Hop, ...]:
     """The hops of an upgrade from `start` to `target`. Empty if everything is already at the target."""
     facts, options, check_results = basis.facts, basis.options, basis.check_results
     control_planes, pools = basis.control_planes, basis.pools
-    versions = _on_control_planes(facts)
+    versions = _control_plane_versions(facts)
     if min(versions) == target:
         # only kubelets and kube-proxy are left to upgrade, and they may skip minor versions
-        way: tuple[Version, ...] = (target,) if start < target else ()
+        hop_targets: tuple[Version, ...] = (target,) if start < target else ()
     else:
-        way = way_to(target, start, max(versions), options.via)
+        hop_targets = way_to(target, start, max(versions), options.via)
 
     if options.two_step:
-        require_two_steps(facts, start, way)
+        require_two_steps(facts, start, hop_targets)
     etcd_tags: Mapping[str, Maybe[str]] = (
         {} if is_waived("etcd-minimum", check_results) else choose_etcd_tags(facts, target)
     )
@@ -172,7 +186,7 @@ def _hops(basis: Basis, start: Version, target: Version, managed: ManagedEntries
             may_drain=bool(options.drained_for_pods or shrinking_in_upgrade(basis.planned_facts, to)),
         )
 
-    orders = [order(before, to) for before, to in pairwise((start, *way))]
+    orders = [order(before, to) for before, to in pairwise((start, *hop_targets))]
     return hops_of(orders, control_planes, pools, managed, drains_all=options.maintenance is not None)
 
 
@@ -183,7 +197,7 @@ def is_reachable(check_results: Sequence[CheckResult]) -> bool:
 
 def minors_to_choose(facts: Facts, target: Version, via: Sequence[Version]) -> tuple[str, ...]:
     """Minors before the target for which a release has to be chosen, lowest first: `("v1.35",)`."""
-    versions = _on_control_planes(facts)
+    versions = _control_plane_versions(facts)
     return (
         () if min(versions) == target else unchosen_minors(target, starting_version(facts, target), max(versions), via)
     )
@@ -200,19 +214,21 @@ def starting_version(facts: Facts, target: Version) -> Version:
     If API servers still emulate the previous minor version, it is a release of that minor version. Unless that hop is
     completed, they would be two minor versions behind the next API servers.
     """
-    oldest = min(_on_control_planes(facts))
+    oldest = min(_control_plane_versions(facts))
     if oldest == target:
         versions = [version for node in facts.linux for version in (node.kubelet, *facts.programs(node))]
         if not isinstance(facts.kube_proxy, Unknown):
             versions.append(facts.kube_proxy)
         return min([oldest, *versions])
-    before = facts.goes_on_from
-    if before.line == oldest.line:
+    effective = facts.effective_version  # older than `oldest` if an API server emulates the previous minor version
+    if effective.line == oldest.line:
         return oldest
-    return min((node.kubelet for node in facts.control_planes if node.kubelet.line == before.line), default=before)
+    return min(
+        (node.kubelet for node in facts.control_planes if node.kubelet.line == effective.line), default=effective
+    )
 
 
-def _on_control_planes(facts: Facts) -> list[Version]:
+def _control_plane_versions(facts: Facts) -> list[Version]:
     """The version in kubeadm-config, and those of all API servers."""
     apiservers = [component_version(facts, node, "kube-apiserver") for node in facts.control_planes]
     return [facts.kubeadm_config.kubernetes_version, *apiservers]

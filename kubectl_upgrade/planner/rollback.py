@@ -22,7 +22,7 @@ from kubectl_upgrade.planner.options import Options
 from kubectl_upgrade.planner.order.base import BaseOrder, only_if, with_node_marks
 from kubectl_upgrade.planner.order.restart_drains import with_restart_drains
 from kubectl_upgrade.planner.pools.workers import left_out_of
-from kubectl_upgrade.planner.selection.backups import target_of, with_objects
+from kubectl_upgrade.planner.selection.backups import require_node_with_objects, target_of
 from kubectl_upgrade.planner.selection.etcd import etcd_tag_between
 from kubectl_upgrade.steps.base import Step
 from kubectl_upgrade.steps.components.control_plane import RestoreControlPlane
@@ -66,7 +66,7 @@ def make_rollback_plan(
         settings=settings_to_keep(facts, add_ons=False),
         etcd_before=etcd_before,
         etcd_between="" if directly else etcd_tag_between([etcd_version(etcd_before)], to, newest),
-        objects_on=with_objects(backups, [node.name for node in control_planes]),
+        objects_on=require_node_with_objects(backups, [node.name for node in control_planes]),
         may_lose=options.may_lose_kinds,
         last=frozenset(holders(facts)),
     )
@@ -152,7 +152,7 @@ class RollbackOrder(BaseOrder):
         newest = max(control_planes, key=lambda node: node.versions.apiserver).name
         stages = (
             # nothing changes yet
-            *self._keep((*nodes, *(node.name for pool in pools for node in pool.nodes))),
+            *self._keep_settings_stages((*nodes, *(node.name for pool in pools for node in pool.nodes))),
             self._prepare(nodes, pools),
             Stage(
                 stage="prepare-etcd",
@@ -174,7 +174,7 @@ class RollbackOrder(BaseOrder):
                 procedure.early_kubelets,
                 RestoreKubeletSettings(),
                 *self._kubelet(),
-                *self._settled(self.from_),
+                *self._health_waits(self.from_),
             ),
             # read all objects once more on one node: draining workers may have taken hours
             Stage(stage="last-trial", targets=(newest,), steps=self._trial() if pools else ()),
@@ -207,7 +207,7 @@ class RollbackOrder(BaseOrder):
 
     def _in_one_restart(self, new_kubelets: tuple[ControlPlane, ...]) -> _Procedure:
         """Restore each control plane together with its kubelet."""
-        waits = (WaitNode(version=self.to), *self._settled(self.to))
+        waits = (WaitNode(version=self.to), *self._health_waits(self.to))
         restore: tuple[Step, ...] = (RestoreControlPlane(version=self.to, etcd_tag=self.etcd_between or "none"), *waits)
         if any(needs_drain(node.versions.kubelet, self.to) for node in new_kubelets):
             restore = self._drained(restore)
@@ -215,7 +215,7 @@ class RollbackOrder(BaseOrder):
 
     def _kubelets_first(self, new_kubelets: tuple[ControlPlane, ...]) -> _Procedure:
         """Restore the kubelets of all control planes, then their static pods."""
-        waits = self._settled(self.to)
+        waits = self._health_waits(self.to)
         return _Procedure(
             early_kubelets=new_kubelets,
             restore=(RestoreManifests(version=self.to, etcd_tag=self.etcd_between or "none"), *waits),

@@ -1,7 +1,37 @@
 """Decides which manual edits of static pod manifests an upgrade keeps.
 
-In a `Difference`, `now` is the value in the manifest and `later` is the one that kubeadm would write. None means that
-the setting is missing on that side. A flag's *successor* is the flag that replaces it.
+`host.rendered` compares each manifest on a control plane with the one that the installed kubeadm would write. Each
+setting that differs is a `Difference`:
+- `what` names it: a flag (`--v`), a named part (`volume audit`, `env HTTPS_PROXY`), another field of the pod (`image`,
+  `resources`), `command` for the arguments before the first flag, or `words` for later arguments that are not flags.
+- `now` is its value in the manifest, and `later` is the one that kubeadm would write. None means that the setting is
+  missing on that side, so keeping a difference whose `now` is None keeps the setting *removed*.
+
+A flag's *successor* is the flag that replaces it. A component may refuse to start with both (rules/successors.py).
+
+Differences that are no sign of an edit are ignored (`_is_reported`). Each of the others is kept, unless:
+1. It is a setting that no plan keeps, so its name does not match the allow-list `KEPT`: the image, `command`, `words`,
+   `--emulated-version`, or what identifies the pod.
+2. kubeadm-config sets it.
+3. It is a flag with which the target version may not start (`_unusable_flags`).
+4. kubeadm would write a value for it, and that value may be the intended one: a file in kubeadm's patches directory is
+   newer than the manifest, or the installed kubeadm has a different minor version than the manifests.
+5. It is a flag, and `command` or `words` differs too. The component is then probably wrapped in a script (`sh -c …`).
+6. It is a flag that only the manifest has, and kubeadm adds its successor.
+
+One rule overrides these:
+7. If a kept edit sets a successor, kubeadm must not add the flags that it replaces, so their removal is kept too.
+
+What is not kept is overwritten. That is a *conflict* if it loses a value that the operator may still want.
+
+For example, in kube-apiserver's manifest, if kubeadm-config sets `--v` and `--oidc-issuer-url`:
+
+    what                      now              later         result
+    --audit-log-path          /var/log/audit   None          kept
+    --v                       4                2             overwritten (rule 2), and a conflict
+    --cloud-provider          external         None          overwritten (rule 3: v1.33 has removed it)
+    --authentication-config   /etc/auth.yaml   None          kept
+    --oidc-issuer-url         None             https://idp   kept removed (rule 7, despite rule 2)
 """
 
 import re
@@ -30,7 +60,7 @@ class ManifestEdits(NamedTuple):
     replaced: dict[str, str]
     """flag that kubeadm would add → the kept flag that has replaced it; its removal is in `kept`"""
     conflicts: tuple[Difference, ...]
-    """those of `overwritten` whose value in the manifest could be kept, so that the operator has to choose"""
+    """those of `overwritten` that lose a value which the operator may still want; each is a blocker"""
 
 
 def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, ...]]:
@@ -46,14 +76,8 @@ def kept_manifest_edits(facts: Facts, target: Version) -> dict[str, tuple[str, .
 
 
 def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[ManifestEdits]:
-    """Sort the differences on one control plane into those that are kept and those that are overwritten.
-
-    A difference is kept, unless
-    - kubeadm-config or a newer patch sets the same setting, which is a conflict if the manifest has a value;
-    - the target would not start with it;
-    - it may be kubeadm's own change, because the installed kubeadm has a different minor version than the manifests.
-
-    A flag is never combined with its successor. The successor wins, whether it is a manual edit or kubeadm adds it.
+    """Sort the differences of each manifest on one control plane by the rules above. Yields nothing if the manifests
+    could not be compared.
     """
     rendered = host.rendered
     if isinstance(rendered, Unknown):
@@ -62,25 +86,30 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
         differences = [difference for difference in all_differences if _is_reported(difference, rendered)]
         configured, unusable = _configured(facts, component), _unusable_flags(facts, host, component, target)
         unwanted = configured | unusable
-        only_additions = component in rendered.newer_patches or not rendered.same_minor
-        is_script = any(edit.what in {"command", "words"} for edit in differences)
+        keeps_only_additions = component in rendered.newer_patches or not rendered.same_minor
+        is_wrapped_in_script = any(edit.what in {"command", "words"} for edit in differences)
+        # rules 1 to 5
         kept = tuple(
             edit
             for edit in differences
             if re.fullmatch(KEPT, manifest_setting(component, edit.what))
             and edit.what not in unwanted
-            and not (only_additions and edit.later is not None)
-            and not (is_script and edit.what.startswith("-"))
+            and not (keeps_only_additions and edit.later is not None)
+            and not (is_wrapped_in_script and edit.what.startswith("-"))
         )
-        outdated = _replaced_by_kubeadm(component, all_differences, kept)
-        kept = tuple(edit for edit in kept if edit.what not in outdated)
+        # rule 6
+        superseded = _replaced_by_kubeadm(component, all_differences, kept)
+        kept = tuple(edit for edit in kept if edit.what not in superseded)
+        # rule 7; the differences that it adds have `now` None, so they are removals
         replaced = _replaced_by_edits(host, component, all_differences, kept)
         kept += tuple(edit for edit in all_differences if edit.what in replaced and edit not in kept)
         overwritten = tuple(edit for edit in differences if edit not in kept)
+        # It is no conflict if the flag cannot stay anyway, if a kubeadm of another minor version may have caused the
+        # difference, or if the operator has changed the image repository in kubeadm-config.
         conflicts = tuple(
             edit
             for edit in overwritten
-            if edit.what not in unusable | outdated
+            if edit.what not in unusable | superseded
             and (rendered.same_minor or edit.what in configured)
             and _loses_value(edit, component, target)
             and not (edit.what == "image" and _has_new_repository(facts, rendered, component))
@@ -89,14 +118,22 @@ def manifest_edits(facts: Facts, host: HostFacts, target: Version) -> Iterator[M
 
 
 def _has_new_repository(facts: Facts, rendered: Rendered, component: str) -> bool:
-    """Whether kubeadm-config has moved the images of future versions to another registry, as far as that shows."""
+    """Whether the component's image differs because kubeadm-config names another repository, and not by a manual edit.
+
+    This is assumed for etcd if `etcd.local.imageRepository` is set (it is the string `none` if not), and for any
+    component if the repository differs in all three of kube-apiserver, kube-controller-manager and kube-scheduler.
+    """
     if component == "etcd" and facts.kubeadm_config.etcd_image_repository != "none":
         return True
     return all(any(map(is_other_repository, rendered.differences.get(name, ()))) for name in CONTROL_PLANE_COMPONENTS)
 
 
 def _loses_value(edit: Difference, component: str, target: Version) -> bool:
-    """Whether the manifest has a value other than those that upgrades themselves change, or leave behind if aborted."""
+    """Whether overwriting this setting loses a value of the operator's.
+
+    It does not if the manifest has no value, or if the difference is only in something that upgrades change themselves:
+    `--emulated-version`, the image's tag or digest, or feature gates that a plan to `target` drops.
+    """
     if edit.now is None or edit.what == f"--{EMULATED_VERSION}":
         return False
     if edit.what == "image":
@@ -108,7 +145,10 @@ def _loses_value(edit: Difference, component: str, target: Version) -> bool:
 
 
 def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept: Sequence[Difference]) -> set[str]:
-    """Flags of the manifest whose successor kubeadm adds."""
+    """The flags that only the manifest has, and whose successor kubeadm adds.
+
+    A successor counts only if it `always` excludes the flag. Others do so only for some of their values.
+    """
     added = {difference.what for difference in differences if difference.now is None and difference not in kept}
     return {
         difference.what
@@ -122,7 +162,10 @@ def _replaced_by_kubeadm(component: str, differences: Sequence[Difference], kept
 def _replaced_by_edits(
     host: HostFacts, component: str, differences: Sequence[Difference], kept: Sequence[Difference]
 ) -> dict[str, str]:
-    """Map each flag that kubeadm would add to its successor, if a kept manual edit already sets that successor."""
+    """Map each flag that kubeadm would add to its successor, if a kept manual edit already sets that successor.
+
+    If the successor is one entry of `--feature-gates` (`successor.gate`), the manifest must have that entry.
+    """
     edited = {edit.what for edit in kept if edit.now is not None}
     gates = {gate for given in _manifest_flags(host, component) for gate in given.gates}
     return {
@@ -135,12 +178,19 @@ def _replaced_by_edits(
 
 
 def _manifest_flags(host: HostFacts, component: str) -> list[ComponentFlags]:
+    """The flags in the component's manifest. `host.flags` has one entry for each source, whose path is its `place`."""
     on_node = () if isinstance(host.flags, Unknown) else host.flags
     return [given for given in on_node if given.component == component and given.place.startswith(MANIFESTS_FOLDER)]
 
 
 def _is_reported(difference: Difference, rendered: Rendered) -> bool:
-    """Whether a difference is reported at all. Those that only an upgrade or another kubeadm explains are not."""
+    """Whether a difference may be a manual edit.
+
+    The following are not, and count as neither kept nor overwritten:
+    - `--emulated-version`, if only the manifest has it;
+    - the image, unless kubeadm, kubeadm-config and the manifests all have the same version (`comparable`);
+    - a setting that the manifest lacks, if the installed kubeadm has a different minor version than the manifests.
+    """
     if difference.what == f"--{EMULATED_VERSION}" and difference.later is None:
         return False  # left by an aborted two-step upgrade; the next plan removes it
     if difference.what == "image":
@@ -156,12 +206,18 @@ def _configured(facts: Facts, component: str) -> set[str]:
 
 
 def _unusable_flags(facts: Facts, host: HostFacts, component: str, target: Version) -> set[str]:
-    """Flags of the manifest with which the target would not start, or which may conflict with their successors."""
+    """The flags with which the target may not start.
+
+    These are the manifest's flags that the target refuses, and each flag that a Kubernetes version has replaced (such
+    as etcd's `--experimental-*` flags) if kubeadm may write its successor. kubeadm does so if kubeadm-config sets the
+    successor. If the installed kubeadm has a different minor version than the manifests, the old flag may be one that
+    an earlier kubeadm wrote itself, so no replaced flag is kept.
+    """
     current = facts.kubeadm_config.kubernetes_version
     unusable = {flag for given in _manifest_flags(host, component) for flag in refused_flags(given, current, target)}
-    exact = isinstance(host.rendered, Rendered) and host.rendered.same_minor
+    same_minor = isinstance(host.rendered, Rendered) and host.rendered.same_minor
     configured = _configured(facts, component)
     for rule in replaced_flags(*ALL_VERSIONS):
-        if rule.component == component and (f"--{rule.by}" in configured or not exact):
+        if rule.component == component and (f"--{rule.by}" in configured or not same_minor):
             unusable.add(rule.flag)
     return {f"--{flag}" for flag in unusable}

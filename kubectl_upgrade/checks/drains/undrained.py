@@ -247,7 +247,7 @@ def _kubelet_changes(
     """A kubelet's versions before and after a hop → the nodes on which the plan makes that change."""
     hops = set(context.versions)
     # an unfinished hop is completed at the version that its API servers have reached
-    lines = {facts.goes_on_from.line, *(version.line for version in hops)}
+    lines = {facts.effective_version.line, *(version.line for version in hops)}
     servers = (image_version(pod.image) for pod in facts.static_pods if pod.component == "kube-apiserver")
     hops |= {version for version in servers if version and version.line not in lines and version < context.target}
     changes = defaultdict[tuple[Version, Version], list[str]](list)

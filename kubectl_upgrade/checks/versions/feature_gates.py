@@ -55,7 +55,7 @@ def removed_feature_gates(facts: Facts, context: CheckContext) -> Iterator[Findi
         # a plan keeps this manual edit
         is_kept = original.given.place == KUBELET_CONFIG and original.node in edited
         place = replace(original, rewritten=False) if is_kept else original
-        running = kubelets[place.node] if place.node and place.given.component == "kubelet" else facts.goes_on_from
+        running = kubelets[place.node] if place.node and place.given.component == "kubelet" else facts.effective_version
         # a new Machine gets its files from its template
         is_ours = not place.node or (is_rewritten_on_node(place.given) and place.node not in context.machine_nodes)
         dropped = (

@@ -62,7 +62,7 @@ def places_of(facts: Facts, context: CheckContext) -> Iterator[Place]:
     kept = [*in_config_maps(facts)]
     tag = facts.kubeadm_config.etcd_image_tag
     pins = {} if tag == "none" else {"etcd": tag}
-    replaced = needed_replacements(facts.kubeadm_config, facts.goes_on_from, context.target)
+    replaced = needed_replacements(facts.kubeadm_config, facts.effective_version, context.target)
     for given in kept:
         yield Place(given=given, rules=ever, pinned=pins.get(given.component, ""), replaced=replaced)
     for node, everything in on_nodes(facts):
@@ -114,6 +114,6 @@ def _cleaners(facts: Facts, context: CheckContext, node: NodeObject, given: Comp
     """
     if given.place != _KUBEADMS_OWN:
         return frozenset()
-    since = facts.goes_on_from if node.control_plane else node.kubelet
+    since = facts.effective_version if node.control_plane else node.kubelet
     hops = rules_between(since, context.target)
     return frozenset({context.target.line.removeprefix("v"), *(rules.minor for rules in hops)})

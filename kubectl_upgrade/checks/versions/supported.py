@@ -96,8 +96,8 @@ def upgrade_path(facts: Facts, context: CheckContext) -> Iterator[Finding]:
             f"the cluster is at {current}; a downgrade to {context.target} is not supported by Kubernetes",
             fix=f"choose a target of at least {current}",
         )
-    between = list(_between(facts.goes_on_from, context.target))
-    if between and (finding := too_old(facts.goes_on_from)):
+    between = list(_between(facts.effective_version, context.target))
+    if between and (finding := too_old(facts.effective_version)):
         if rules_for(context.target) is not None or context.target.line == current.line:  # or known-minor reports it
             yield finding
         return

@@ -1,4 +1,21 @@
-"""Whether a node needs a reboot, and which of its current state would not survive one."""
+"""Whether a node needs a reboot, and which of its current state would not survive one.
+
+Parses the output of node/facts/reboot.sh. Each line is a key and its value, for example:
+
+    boot 204800 61500
+    needed kernel 6.1.0-41-amd64 is installed, but 6.1.0-37-amd64 is running
+    unit Id=containerd.service
+    unit UnitFileState=disabled
+    swap-target static
+    fstab /dev/sda2 none swap sw 0 0
+    mount none /var/lib/etcd
+    ip-forward 1
+    sysctl.d # /etc/sysctl.d/99-sysctl.conf
+    sysctl.d #net.ipv4.ip_forward=1
+
+`boot` has the free space in /boot and the space that one more kernel needs there, both in KiB. Each `needed` line is a
+reason for a reboot. The `fstab` lines are only those for swap.
+"""
 
 import re
 from collections.abc import Iterator
@@ -17,7 +34,7 @@ _FORWARDING = re.compile(r"-?net\.ipv4\.(?:ip_forward|conf\.(?:all|\*)\.forwardi
 @parser
 def reboot(lines: Lines) -> Reboot:
     """Whether a node needs a reboot, and what that would change."""
-    free, needed = lines.one("boot").split(" ")
+    free_kib, kernel_kib = lines.one("boot").split(" ")
     units = _units(lines)
     return Reboot(
         reasons=lines.all("needed"),
@@ -28,8 +45,8 @@ def reboot(lines: Lines) -> Reboot:
         missing_disks=lines.all("missing-source"),
         unmounted=lines.all("not-mounted"),
         unset=tuple(_unset(lines)),
-        boot_mib=int(free) // _KIB_IN_MIB,
-        kernel_mib=-(-int(needed) // _KIB_IN_MIB),
+        boot_mib=int(free_kib) // _KIB_IN_MIB,
+        kernel_mib=-(-int(kernel_kib) // _KIB_IN_MIB),  # rounded up
         relabels=bool(lines.all("relabels")),
         dynamic=lines.all("dynamic"),
         rebooters=lines.all("rebooter"),
@@ -40,6 +57,11 @@ def reboot(lines: Lines) -> Reboot:
 
 
 def _lost_name(line: str) -> LostName:
+    """Parse a host name that the node needs, and that cloud-init removes from /etc/hosts at the next boot.
+
+    The line is `NAME PURPOSE DNS`, such as `api.example.com api none`. DNS is `none` if DNS does not know the name, or
+    `other` if it resolves it to other addresses.
+    """
     name, purpose, dns = line.split(" ")
     return LostName(name, purpose, in_dns=dns == "other")
 
@@ -52,6 +74,7 @@ def _units(lines: Lines) -> dict[str, dict[str, str]]:
 
 
 def _is_gone(unit: dict[str, str]) -> bool:
+    """Whether the unit cannot start at the next boot, because it is masked or is only set up in /run."""
     return bool(_GONE_AT_BOOT.fullmatch(unit.get("UnitFileState", "")))
 
 
@@ -72,17 +95,23 @@ def _is_off(unit: dict[str, str]) -> bool:
 def _lost_mounts(lines: Lines, units: dict[str, dict[str, str]]) -> Iterator[str]:
     """Yield the mount points that the next boot would not mount.
 
-    The next boot reads /etc/fstab as it is now, which systemd may not have reloaded yet.
+    The next boot reads /etc/fstab as it is now, which systemd may not have reloaded yet. Each line is
+    `FSTAB_ENTRY MOUNT_POINT`, where FSTAB_ENTRY says what /etc/fstab has for the mount point:
+    - `auto`: an entry that is mounted at boot;
+    - `noauto`: an entry that is mounted only if another unit pulls it in;
+    - `other-disk`: an entry for another device than the one that is mounted now;
+    - `none`: no entry.
     """
-    for entry, mount in (line.split(" ", 1) for line in lines.all("mount")):
+    for fstab_entry, mount in (line.split(" ", 1) for line in lines.all("mount")):
         unit = next((unit for unit in units.values() if unit.get("Where") == mount), {})
         has_own_unit = unit.get("SourcePath") not in {"/etc/fstab", "/proc/self/mountinfo"}
-        is_pulled_in = _is_wanted(unit) and (entry == "noauto" or has_own_unit)
-        if _is_gone(unit) or not (entry == "auto" or is_pulled_in):
+        is_pulled_in = _is_wanted(unit) and (fstab_entry == "noauto" or has_own_unit)
+        if _is_gone(unit) or not (fstab_entry == "auto" or is_pulled_in):
             yield mount
 
 
 def _fstab_swaps(lines: Lines) -> Iterator[str]:
+    """Yield the swap devices and files that /etc/fstab activates at boot."""
     for line in lines.all("fstab"):
         device, _, _, options, *_ = (*line.split(), "")
         if not device.startswith("#") and "noauto" not in options.split(","):

@@ -1,10 +1,11 @@
 #!/bin/sh
 # Install the updates of the operating system that fetch-updates has downloaded for TAKE, and nothing else. Needs no network.
+# TAKE selects the updates: `security` or `all`. A second argument, `except-containerd`, leaves out containerd.
 
 . "${0%/*}/../lib/action.sh"
 include system-packages etcd-quorum packages updates
 
-# Print the recorded updates that are not installed yet.
+# Print the lines `update NAME OLD_VERSION NEW_VERSION` of the file $record whose new version is not installed yet.
 pending_updates() {
     local word name old new
     while read -r word name old new; do
@@ -14,17 +15,22 @@ pending_updates() {
     done <"$record"
 }
 
+# Report success, and exit the action.
 all_installed() {
     info "all $(grep -c '^update ' "$record") updates are installed"
     exit 0
 }
 
+# Sets `record` to the file in which fetch-updates has listed the downloaded updates.
 read_update_arguments "$@"
+# Sets `family` to the package manager: apt, dnf or zypper.
 include_system_manager
 [ -e "$record" ] || fail "no updates were fetched for this run" "make a new plan: fetch-updates comes before this step"
 recover_transaction
 left=$(pending_updates)
 [ -n "$left" ] || all_installed
+# Ask the package manager what it would update now, from the package lists that fetch-updates has downloaded. Besides the `update`
+# lines, it prints `held NAME OLD_VERSION NEW_VERSION` for each update that a hold or version lock prevents.
 use_lists "$1"
 updates=$(list_updates "$1") || fail "$family cannot list the updates" "$fix_package_error"
 # Find packages that would change although they were not fetched. Both lists have lines `update NAME OLD_VERSION NEW_VERSION`.
@@ -39,7 +45,8 @@ info "installing $(printf '%s\n' "$left" | wc -l) updates"
 install_updates "$left"
 left=$(pending_updates | cut -d ' ' -f 2 | tr '\n' ' ')
 [ -n "$left" ] || all_installed
-# an update may be missing only because of a hold: a package manager can exit with 0 without installing it
+# A package manager can exit with 0 without installing an update. That is accepted only if a hold explains it: the package was no
+# longer listed as an `update`, and there is a `held` line. That line may name another package, which this one depends on.
 for name in $left; do
     if printf '%s\n' "$updates" | grep -q "^update $name " || ! printf '%s\n' "$updates" | grep -q '^held '; then
         fail "$family did not install the update of $name" "read its output in $manager_output on this node, then make a new plan"

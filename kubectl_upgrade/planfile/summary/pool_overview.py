@@ -1,4 +1,11 @@
-"""The rows of a plan's summary that can differ between pools: their limits, their drains and the window."""
+"""The rows of a plan's summary that can differ between pools: their limits, their drains and the window.
+
+For example:
+
+    Window  sat,sun 00:00-24:00 UTC
+    Pool 1  web (tier=web): 1 canary node (w2), soak 10 min, then 4 workers, 2 at a time; drain timeout 15 min
+    Pool 2  storage (tier=ceph): 2 workers, 1 at a time; drain timeout 45 min
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -10,16 +17,22 @@ from kubectl_upgrade.text.formatting import duration, several, some_of
 
 
 def pool_rows(plan: Plan) -> dict[str, str]:
-    """One row for each pool, in the order of their upgrade. Empty for a single pool that the other rows describe."""
-    # pool → the version of a hop → its stages there
+    """Label → text of one row for each pool, in the order of their upgrade.
+
+    Empty if there is at most one pool, and a row would add nothing to the rest of the summary: there is no selector,
+    canary, soak, pause, failure limit or drain limit, and all drains are alike.
+    """
+    # pool → the version of a hop → a description of each of its stages there
     described: dict[str, dict[str, list[str]]] = {}
-    has_own_limits = not _drains_are_alike(plan)
+    has_details_to_show = not _drains_are_alike(plan)
     for hop, stage, targets in stages_of(plan):
         if stage.works_on_pool and isinstance(stage.targets, PoolTargets) and targets:
             hops = described.setdefault(stage.targets.pool, {})
             hops.setdefault(str(hop.to), []).append(", ".join(_stage(stage, targets)))
-            has_own_limits |= any((stage.targets.count, stage.after, stage.max_failures, stage.drain_limit_seconds))
-    if len(described) <= 1 and not has_own_limits and not plan.pool_selectors:
+            has_details_to_show |= any(
+                (stage.targets.count, stage.after, stage.max_failures, stage.drain_limit_seconds)
+            )
+    if len(described) <= 1 and not has_details_to_show and not plan.pool_selectors:
         return {}
     drains = _drains_by_pool(plan)
     rows = {}
@@ -39,6 +52,8 @@ def _with_selector(plan: Plan, pool: str) -> str:
 
 
 def _stage(stage: Stage, targets: Sequence[Target]) -> Iterator[str]:
+    """Yield the phrases that describe a stage: `4 workers`, `2 at a time`, `1 may fail`."""
+    # a stage with a `count` upgrades only the first nodes of its pool, which are the canaries
     if isinstance(stage.targets, PoolTargets) and stage.targets.count:
         yield f"{several(len(targets), 'canary node')} ({some_of([target.name for target in targets])})"
     else:
@@ -73,7 +88,11 @@ def _drains_by_pool(plan: Plan) -> dict[str, list[DrainNode]]:
 
 
 def _drains_are_alike(plan: Plan) -> bool:
-    """Do all drains have the same timeout, and are either all workers skipped after it, or none?"""
+    """Whether one phrase can describe all drains of the plan.
+
+    They must all have the same timeout. The drains of workers must also agree on what happens when it expires
+    (`on_timeout`): the run stops, or the worker is skipped.
+    """
     on_timeout = {
         drain.on_timeout
         for _, stage, targets in stages_of(plan)
@@ -114,11 +133,16 @@ def _timeout(drain: DrainNode) -> str:
 
 
 def window_row(plan: Plan) -> str:
-    """The maintenance window, with its stages if some that change nodes have another one. Empty if there is none."""
-    stages: dict[str, dict[str, None]] = {}
+    """Describe the plan's maintenance window: `sat,sun 00:00-24:00 UTC`. Empty if there is none.
+
+    If the stages differ, list each window with its stages: `sat,sun 00:00-24:00 UTC for web; none for storage`. A stage
+    without a window counts only if it disrupts nodes.
+    """
+    # window, or "" for none → the names of its stages, as an ordered set
+    stages_by_window: dict[str, dict[str, None]] = {}
     for stage in (stage for hop in plan.hops for stage in hop.stages):
         if stage.window or (stage.targets != "cluster" and not stage.is_non_disruptive):
-            stages.setdefault(str(stage.window or ""), {})[stage.stage] = None
-    if len(stages) <= 1:
-        return next(iter(stages), "")
-    return "; ".join(f"{window or 'none'} for {some_of(list(names))}" for window, names in stages.items())
+            stages_by_window.setdefault(str(stage.window or ""), {})[stage.stage] = None
+    if len(stages_by_window) <= 1:
+        return next(iter(stages_by_window), "")
+    return "; ".join(f"{window or 'none'} for {some_of(list(names))}" for window, names in stages_by_window.items())

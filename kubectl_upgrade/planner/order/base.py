@@ -130,7 +130,7 @@ class BaseOrder:
         """Whether `--no-drain` applies to these nodes."""
         return any(node.name in self.undrained for node in nodes)
 
-    def _keep(
+    def _keep_settings_stages(
         self, nodes: tuple[str, ...], dropped_gates: Mapping[str, tuple[str, ...]] | None = None
     ) -> Iterator[Stage]:
         """Stages that save the settings which kubeadm would overwrite. Nodes with the same settings share a stage."""
@@ -179,7 +179,7 @@ class BaseOrder:
         """The preflight errors that a stage ignores: its steps are the same on all of its nodes."""
         return tuple(sorted({error for node in nodes for error in self.ignored.get(node.name, ())}))
 
-    def _settled(self, version: Version) -> tuple[Step, ...]:
+    def _health_waits(self, version: Version) -> tuple[Step, ...]:
         """The steps that wait until a control plane node, and its etcd member, are healthy at this version."""
         etcd = (WaitEtcd(members=self.members),) if self.stacked_etcd else ()
         return (WaitControlPlane(version=version), *etcd)

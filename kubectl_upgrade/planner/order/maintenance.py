@@ -70,7 +70,7 @@ class MaintenanceOrder(BaseOrder):
             Stage(
                 stage="control-planes",
                 targets=nodes,
-                steps=planned_steps(*with_node_marks(*self._drained(self._settled(self.to)))),
+                steps=planned_steps(*with_node_marks(*self._drained(self._health_waits(self.to)))),
             ),
             *self._workers(pools),
         )

@@ -45,8 +45,8 @@ class Renewal:
     def __bool__(self) -> bool:
         return self.certificates or self.settings
 
-    def entered(self, control_planes: Iterable[ControlPlane]) -> tuple[ControlPlane, ...]:
-        """Control planes as the plan records them, with their new manifests."""
+    def with_new_manifests(self, control_planes: Iterable[ControlPlane]) -> tuple[ControlPlane, ...]:
+        """Copy the plan's control plane entries, and add to each the hashes of the manifests that change there."""
         return tuple(replace(node, new_manifests=self.manifests.get(node.name)) for node in control_planes)
 
 
@@ -87,15 +87,15 @@ class RenewalOrder(BaseOrder):
         workers = pools if self.renewal.settings or self.drains_all else ()
         add_ons = self.renewal.add_ons
         stages = (
-            # nothing changes yet
-            *self._keep((*nodes, *(node.name for pool in workers for node in pool.nodes))),
-            self._prepared(nodes, workers),
+            # the stages before `control-planes` only save, download and test
+            *self._keep_settings_stages((*nodes, *(node.name for pool in workers for node in pool.nodes))),
+            self._prepare_stage(nodes, workers),
             Stage(stage="backup", targets=nodes, steps=self._backup()),
-            Stage(stage="trial", targets=changed, steps=self._tried()),
+            Stage(stage="trial", targets=changed, steps=self._trial_steps()),
             Stage(
                 stage="control-planes",
                 targets=nodes,
-                steps=planned_steps(*with_node_marks(*self._renewed())),
+                steps=planned_steps(*with_node_marks(*self._control_plane_steps())),
             ),
             Stage(stage="upgrade-add-ons", targets=nodes[:1], steps=only_if(add_ons, UpgradeAddOns(version=self.to))),
             Stage(stage="add-ons", targets="cluster", steps=only_if(add_ons, self._wait_add_ons())),
@@ -103,8 +103,8 @@ class RenewalOrder(BaseOrder):
         )
         return tuple(stage for stage in stages if stage.targets and stage.steps)
 
-    def _prepared(self, nodes: tuple[str, ...], workers: tuple[Pool, ...]) -> Stage:
-        """Test each kubelet with its new settings, and pull any new images."""
+    def _prepare_stage(self, nodes: tuple[str, ...], workers: tuple[Pool, ...]) -> Stage:
+        """The stage that tests each kubelet with its new settings, and pulls any new images."""
         images = (PullImages(version=self.to),) if self.renewal.images else ()
         kubelet = (TryKubelet(version=self.to),) if self.trial else ()
         return Stage(
@@ -115,14 +115,19 @@ class RenewalOrder(BaseOrder):
             steps=only_if(self.renewal.settings, *kubelet, *images),
         )
 
-    def _tried(self) -> tuple[PlannedStep, ...]:
+    def _trial_steps(self) -> tuple[PlannedStep, ...]:
+        """The step that starts the components with their new manifests on a copy of the data, if trials are on."""
         return only_if(self.trial, TryControlPlane(version=self.to, add_ons=self.renewal.add_ons))
 
-    def _renewed(self) -> tuple[Step, ...]:
-        steps: tuple[Step, ...] = (RenewCertificates(), *self._settled(self.to))
+    def _control_plane_steps(self) -> tuple[Step, ...]:
+        """The steps of each control plane: renew its certificates or reconfigure it, then wait until it is healthy.
+
+        If both are needed, reconfigure-node renews the certificates too.
+        """
+        steps: tuple[Step, ...] = (RenewCertificates(), *self._health_waits(self.to))
         if self.renewal.settings:
             step = ReconfigureNode(names=self.renewal.names, renew_certificates=self.renewal.certificates)
-            steps = (step, WaitNode(), *self._settled(self.to))
+            steps = (step, WaitNode(), *self._health_waits(self.to))
         return self._drained(steps) if self.drains_all else steps
 
     @override

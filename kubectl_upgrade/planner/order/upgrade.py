@@ -91,7 +91,7 @@ class Order(BaseOrder):
         gates = self.gates.dropped_from_config_maps(self.from_, self.to)
         stages = (
             # nothing changes yet
-            *self._keep(tuple(dropped), dropped),
+            *self._keep_settings_stages(tuple(dropped), dropped),
             self._prepare(nodes, pools),
             Stage(
                 stage="prepare-etcd",
@@ -111,7 +111,7 @@ class Order(BaseOrder):
             Stage(
                 stage="etcd-members",
                 targets=old_etcd,
-                steps=planned_steps(*with_node_marks(ReplaceEtcd(tag=self.etcd_tag), *self._settled(self.from_))),
+                steps=planned_steps(*with_node_marks(ReplaceEtcd(tag=self.etcd_tag), *self._health_waits(self.from_))),
             ),
             # static pods; kube-proxy and kubelets must not be newer than an emulated version (https://kep.k8s.io/4330),
             # so a two-step upgrade pauses before them
@@ -144,7 +144,7 @@ class Order(BaseOrder):
             Stage(stage="upgrade-add-ons", targets=first, steps=only_if(self.two_step, UpgradeAddOns(version=self.to))),
             Stage(stage="add-ons", targets="cluster", steps=self._add_ons()),
             # kubelets
-            self._control_plane_kubelets(procedure.late_kubelets, *self._kubelet(), *self._settled(self.to)),
+            self._control_plane_kubelets(procedure.late_kubelets, *self._kubelet(), *self._health_waits(self.to)),
             *self._workers(pools),
             # new Machines join the cluster with the configuration of the upgraded control planes
             Stage(
@@ -179,9 +179,9 @@ class Order(BaseOrder):
         """Replace each control plane in one restart. kubeadm finds the static pods up to date and does the rest."""
         first, others = control_planes[:1], control_planes[1:]
         drains = self._drains(control_planes)
-        with_kubelet = (ReplaceControlPlane(version=self.to), WaitNode(version=self.to), *self._settled(self.to))
+        with_kubelet = (ReplaceControlPlane(version=self.to), WaitNode(version=self.to), *self._health_waits(self.to))
         final = self._drained(with_kubelet) if drains else with_kubelet
-        static_pods = (ReplaceStaticPods(version=self.to, emulated=self._emulated), *self._settled(self.to))
+        static_pods = (ReplaceStaticPods(version=self.to, emulated=self._emulated), *self._health_waits(self.to))
         replace = static_pods if self.two_step else final
         # If all API servers are already upgraded, kubeadm upgrades the add-ons on the first control plane. The next
         # drain must not evict one CoreDNS pod while the other is being replaced. A two-step upgrade handles add-ons
@@ -215,7 +215,7 @@ class Order(BaseOrder):
 
         def replacing_static_pods(step: Step) -> tuple[Step, ...]:
             steps = (KubeletViaEndpoint(), step, KubeletViaOwnApiserver()) if self.kubelet_via_endpoint else (step,)
-            return (*steps, *self._settled(self.to))
+            return (*steps, *self._health_waits(self.to))
 
         rewrite = RewriteManifests(version=self.to, apiserver_grace_seconds=APISERVER_GRACE_SECONDS, nudge_kubelet=True)
         return _Procedure(

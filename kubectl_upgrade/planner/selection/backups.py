@@ -21,7 +21,7 @@ _SPECIFY_RUN = (
 
 
 def backups_of(hosts: Mapping[str, Maybe[HostFacts]], names: Sequence[str]) -> dict[str, Maybe[tuple[Backup, ...]]]:
-    """The backups on each of these control planes."""
+    """The backups on each of these control planes, oldest first."""
     asked = {name: hosts.get(name, Unknown("not probed")) for name in names}
     return {name: host if isinstance(host, Unknown) else host.backups for name, host in asked.items()}
 
@@ -32,8 +32,9 @@ def choose_backups(
     """Choose each control plane's newest backup from before the last upgrade. All must have the same version, and one
     must contain kubeadm's ConfigMaps and add-ons.
 
-    `newest`: the highest version of an API server. `short_run_id`: undo the upgrade of this run instead. PreflightError
-    when there is nothing to undo, or when a control plane has no such backup.
+    `newest`: the highest version of an API server. `backups_by_node`: each node's backups, oldest first.
+    `short_run_id`: undo the upgrade of this run instead. Raises PreflightError if there is nothing to undo, or if a
+    control plane has no such backup.
     """
     if not short_run_id:
         _require_upgrade(
@@ -46,10 +47,10 @@ def choose_backups(
             missing.append(f"  {name}: {own.reason}")
             continue
         fitting = [
-            backup for backup in own if _has_earlier_version(backup, newest) and backup.name.startswith(short_run_id)
+            backup for backup in own if _precedes_upgrade(backup, newest) and backup.name.startswith(short_run_id)
         ]
         if fitting:
-            chosen[name] = fitting[-1]
+            chosen[name] = fitting[-1]  # the newest
         elif own:
             missing.append(
                 f"  {name} has no backup that fits this rollback, only {', '.join(backup.name for backup in own)}"
@@ -57,7 +58,9 @@ def choose_backups(
         else:
             missing.append(f"  {name} has no backup")
     if not missing and not _is_consistent(chosen.values()):
-        chosen = ({} if short_run_id else _of_first_run(backups_by_node, newest)) or chosen
+        # The newest backups were made in the middle of an upgrade. Fall back to those of the run that started it,
+        # unless the user has named a run. If there are none, keep `chosen`, so that the error below describes it.
+        chosen = ({} if short_run_id else _last_consistent_backups(backups_by_node, newest)) or chosen
         missing = [
             f"  {name}: {backup.name} was made between the two steps of a two-step upgrade"
             for name, backup in chosen.items()
@@ -73,7 +76,8 @@ def choose_backups(
             + "\n".join(details),
             fix=f"{_SUPPORTED}; to recover a broken cluster, see `kubectl upgrade-cp explain guides/recovery`",
         )
-    with_objects(chosen, [*chosen])
+    # only validates: it raises unless the oldest of these backups has kubeadm's ConfigMaps and add-ons on some node
+    require_node_with_objects(chosen, [*chosen])
     return chosen
 
 
@@ -82,20 +86,25 @@ def _is_consistent(backups: Collection[Backup]) -> bool:
     return len(set(map(version_before, backups))) == 1 and not any(backup.emulating for backup in backups)
 
 
-def _of_first_run(backups_by_node: Mapping[str, Maybe[tuple[Backup, ...]]], newest: Version) -> dict[str, Backup]:
-    """The backups of the latest run to this minor version that found all control planes at the same version, or none. A
-    later run may have continued an aborted upgrade to a different patch version, so its backups have mixed versions.
+def _last_consistent_backups(
+    backups_by_node: Mapping[str, Maybe[tuple[Backup, ...]]], newest: Version
+) -> dict[str, Backup]:
+    """Node → its backup, from the latest run that backed up all control planes at one version, on its way to the minor
+    version of `newest`. Empty if there is no such run.
+
+    For example, a run from v1.34.2 to v1.35.3 is aborted after the first control plane, and a second run continues to
+    v1.35.4. The second run's backups contain both v1.34.2 and v1.35.3, so only those of the first can be restored.
     """
     known = [(name, backup) for name, own in backups_by_node.items() if not isinstance(own, Unknown) for backup in own]
     runs: dict[str, dict[str, Backup]] = {}
     for name, backup in sorted(known, key=lambda pair: pair[1].made, reverse=True):
         after = version_after(backup.name)
-        if after.line == newest.line and _has_earlier_version(backup, newest, after):
+        if after.line == newest.line and _precedes_upgrade(backup, newest, after):
             runs.setdefault(backup.name, {})[name] = backup
     return next((run for run in runs.values() if len(run) == len(backups_by_node) and _is_consistent(run.values())), {})
 
 
-def with_objects(chosen: Mapping[str, Backup], nodes: Sequence[str]) -> str:
+def require_node_with_objects(chosen: Mapping[str, Backup], nodes: Sequence[str]) -> str:
     """The first of these control planes whose backup contains kubeadm's ConfigMaps and add-ons from before the upgrade.
     They are the same on all nodes. Raises PreflightError if there is none.
     """
@@ -128,36 +137,42 @@ def needed_backups(newest: Version, backups_by_node: Mapping[str, Maybe[tuple[Ba
 def _require_upgrade(backups: Sequence[Backup], newest: Version) -> None:
     """Raise PreflightError unless the last run with backups upgraded a control plane. Runs that only completed an
     upgrade, rollbacks that were aborted, and on-demand backups do not count.
+
+    The hops are examined from the latest to the earliest, until one decides. A hop went from `before`, the oldest API
+    server version in its backups, towards `after`, the version in their name. The cluster is now at `newest`.
     """
-    started: dict[str, Version] = {}
+    # backup name → `before`, latest first
+    version_by_backup: dict[str, Version] = {}
     for backup in sorted(backups, key=lambda backup: backup.made, reverse=True):
         version = version_before(backup)
         if version is not None and not backup.on_demand:
-            started[backup.name] = min(version, started.get(backup.name, version))
-    for name, before in started.items():
+            version_by_backup[backup.name] = min(version, version_by_backup.get(backup.name, version))
+    for name, before in version_by_backup.items():
         after = version_after(name)
-        if before > after == newest:
+        if before > after == newest:  # a rollback that reached its target
             raise PreflightError(
                 f"there is nothing to undo: the last run rolled the control planes back from {before} to {after}",
                 fix=f"to upgrade again, run `kubectl upgrade-cp plan`; {_SPECIFY_RUN}",
             )
-        if before == newest < after and not _has_upgraded(name[:8], started, newest):
+        # an upgrade that stopped before it changed a control plane, in this hop or an earlier one of its run
+        if before == newest < after and not _has_upgraded(name[:8], version_by_backup, newest):
             raise PreflightError(
                 f"there is nothing to undo: the control planes are still at {newest}, as they were before the last "
                 "upgrade",
                 fix=_SPECIFY_RUN,
             )
-        if before < after:
+        if before < after:  # an upgrade, which can be undone
             return
 
 
-def _has_upgraded(short_run_id: str, started: Mapping[str, Version], newest: Version) -> bool:
+def _has_upgraded(short_run_id: str, version_by_backup: Mapping[str, Version], newest: Version) -> bool:
     """Whether an earlier hop of this run upgraded the cluster to `newest`.
 
-    `started`: backup name → the oldest API server version in the backups of that name.
+    `version_by_backup`: backup name → the oldest API server version in the backups of that name.
     """
     return any(
-        name.startswith(short_run_id) and version_after(name) == newest > before for name, before in started.items()
+        name.startswith(short_run_id) and version_after(name) == newest > before
+        for name, before in version_by_backup.items()
     )
 
 
@@ -176,8 +191,11 @@ def version_after(name: str) -> Version:
     return Version.parse(name.removesuffix(".partial").partition("-")[2])
 
 
-def _has_earlier_version(backup: Backup, newest: Version, after: Version | None = None) -> bool:
-    """Whether the backup was made for the upgrade to `newest` (or `after`), and is at most one minor version older."""
+def _precedes_upgrade(backup: Backup, newest: Version, after: Version | None = None) -> bool:
+    """Whether this is a complete backup from an upgrade to `after`, which defaults to `newest`.
+
+    It must contain a version that is older than `after`, and at most one minor version older than `newest`.
+    """
     version = version_before(backup)
     return (
         backup.complete

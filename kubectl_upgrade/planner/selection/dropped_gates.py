@@ -47,7 +47,7 @@ def missed_gates(plan: Plan, facts: Facts) -> frozenset[str]:
     """The gates that a new plan would drop and this one does not, because they were set later or it was edited."""
     if not plan.hops:
         return frozenset()
-    given, start, to = GivenGates.of(facts), facts.goes_on_from, plan.cluster.to
+    given, start, to = GivenGates.of(facts), facts.effective_version, plan.cluster.to
     oldest = min((start, *(pool.kubelet for pool in plan.pools)))
     in_maps = set(given.dropped_from_config_maps(start, to))
     in_maps -= {gate for step in plan.steps_of(ReplaceFlags) for gate in step.gates}

@@ -96,7 +96,7 @@ def _is_possible(facts: Facts, rule: EtcdRule, minor: str) -> bool:
     if facts.kubeadm_config.etcd_image_tag == "none":
         hop = Version.parse(f"{minor}.0")
         before = Version(hop.major, hop.minor - 1, 0)
-        versions = [version and etcd_after(version, facts.goes_on_from, before) for version in versions]
+        versions = [version and etcd_after(version, facts.effective_version, before) for version in versions]
     return all(version is not None and version.line == rule.minimum.line for version in versions)
 
 

@@ -9,7 +9,7 @@ from kubectl_upgrade.rules import images_with
 
 def control_planes_are_done(facts: Facts, to: Version) -> bool:
     """Whether the control planes' components, binaries and packages, kubeadm-config and the add-ons are all at `to`."""
-    if facts.goes_on_from != to:
+    if facts.effective_version != to:
         return False
     running = {(pod.node, pod.component): image_version(pod.image) for pod in facts.static_pods}
     for node in facts.control_planes:

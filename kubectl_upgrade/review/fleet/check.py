@@ -61,7 +61,7 @@ class ClusterCheck:
 
 def check_from_facts(facts: Facts, now: datetime) -> ClusterCheck:
     """The columns that need no target version. The cluster is `incomplete` until `with_checks` has its results."""
-    oldest = min((facts.goes_on_from, *(node.kubelet for node in facts.nodes)))
+    oldest = min((facts.effective_version, *(node.kubelet for node in facts.nodes)))
     backups = backups_of(facts.hosts, [node.name for node in facts.control_planes])
     made = [
         backup.made for own in backups.values() if not isinstance(own, Unknown) for backup in own if backup.complete

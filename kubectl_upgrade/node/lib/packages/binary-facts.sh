@@ -1,4 +1,11 @@
 # The facts `packages` and `offers` of a node whose kubelet does not belong to a package.
+#
+# Such a node downloads kubeadm and the kubelet as plain binaries, from a server like dl.k8s.io. The entry points are:
+#   print_binary_packages  for facts/packages.sh: which versions are installed, and whether they can be replaced
+#   print_binary_offers    for facts/offers.sh: which versions the server has
+#   binary_family          for facts/offers.sh: whether there is a kubelet at all
+# print_binary_offers calls offered_patches for each minor version. That probes the server with request_patches and
+# request_files, and summarizes their answers with print_releases.
 
 include node-binaries binary-location binary-paths common probe-cache
 
@@ -20,7 +27,8 @@ binary_family() {
     echo binary
 }
 
-# Print the lines of the fact `packages`.
+# Print the lines of the fact `packages`: `family binary` (or `sysext`, or `unknown`) and `repository none`. For `binary`, also
+# print `installed NAME VERSION` for kubeadm and the kubelet, and `trouble WHY` for each obstacle to replacing them.
 print_binary_packages() {
     local family problem name
     family=$(binary_family) || family=unknown
@@ -34,8 +42,9 @@ print_binary_packages() {
     done
 }
 
-# A server has no directory listing, so each patch is requested. Five connections for each minor do that at the same time, because
-# a distant server needs a second or more for each answer.
+# A server has no directory listing, so each patch from 0 to last_patch is requested. 24 is only a generous upper bound: a minor
+# version gets about one patch release a month, for about 14 months. A higher patch is not found. Five connections for each minor
+# send these requests at the same time, because a distant server needs a second or more for each answer.
 last_patch=24
 connections=5
 
@@ -46,6 +55,7 @@ request_files() {
     local pattern="$1" files file url codes status
     shift
     files=$*
+    # Collect the arguments for curl in "$@": `--output /dev/null URL` for each file. A file:// URL is checked directly.
     set --
     for file in $files; do
         url=$(printf '%s' "$pattern" | sed "s/\*/${file%/*}/g")/${file#*/}
@@ -55,6 +65,8 @@ request_files() {
         esac
     done
     [ "$#" -gt 0 ] || return 0
+    # `codes` gets one HTTP status per line, in the order of the URLs, and any error message. `status` is the exit code of curl,
+    # where 28 is a timeout.
     codes=$(curl_binaries 0 --head --fail-early --write-out '%{http_code}\n' "$@" 2>&1)
     status=$?
     case $status in
@@ -62,6 +74,7 @@ request_files() {
         28) echo "silent $pattern did not answer in time" && return ;;
         *) echo "refused $pattern: $(printf '%s\n' "$codes" | grep -v '^[0-9]*$' | head -n 1)" && return ;;
     esac
+    # From here on, "$@" holds the PATCH/FILE names and `status` is an HTTP status. `shift` keeps $1 at the file that it is for.
     # shellcheck disable=SC2086 # a list of words
     set -- $files
     for status in $(printf '%s\n' "$codes" | grep -Ex '[0-9]{3}'); do
@@ -117,6 +130,7 @@ print_releases() {
 offered_patches() {
     local pattern first answers problem
     pattern=$(binaries_url "1.$1.*")
+    # Each background job takes every fifth patch: 0 5 10…, 1 6 11…, and so on.
     answers=$(for first in $(seq 0 $((connections - 1))); do
         # shellcheck disable=SC2046 # a list of numbers
         request_patches "$pattern" $(seq "$first" "$connections" "$last_patch") &
@@ -133,7 +147,7 @@ offered_patches() {
 }
 
 # print_binary_offers MINOR CLUSTER_MINOR: print the lines of the fact `offers` for all minors from this node's own, or from the
-# cluster's if that is lower, up to MINOR.
+# cluster's if that is lower, up to MINOR. Both arguments are only the number, such as 35.
 print_binary_offers() {
     local problem own minor
     problem=$(binaries_url_template) || die "$problem"
