@@ -109,9 +109,9 @@ _print_pod() {
     shift 2
     parse_yaml "$file" '
         function emit(line) { if (prefix == "" || sub("^" prefix, "", line)) print line }
-        # Print the line `what s`, unless the value `s` is empty.
+        # Print a line with the label (what) and the value (s), unless that value is empty.
         function show(what, s) { if (s != "") emit(index(what s, "\n") ? "unreadable a value of several lines" : what " " s) }
-        # Store the IDs of the items of the list at `path` in the array `found`, and return their number.
+        # Store the IDs of the items of the list at this path in the array named found, and return their number.
         function each(id, path, found,    i) {
             id = find(id, path)
             for (i = 1; i <= size[id]; i++) found[i] = items[id, i]

@@ -144,12 +144,12 @@ parse_unit() {
 # comments are kept. Returns 1 if systemd would read the result differently.
 with_flags() {
     FILE=$1 VARIABLE=$2 REMOVED=$3 ADDED=$4 _parse_systemd '
-        # Return `s` with a backslash before each character that matches the pattern `special`.
+        # Return the text s with a backslash before each of the special characters.
         function escaped(s, special,    result) {
             for (; match(s, special); s = substr(s, RSTART + 1)) result = result substr(s, 1, RSTART - 1) "\\" substr(s, RSTART, 1)
             return result s
         }
-        # Append an argument to `flags`, the new value of the variable, so that it stays one word.
+        # Append an argument to the flags, the new value of the variable, so that it stays one word.
         function add(argument) {
             flags = flags (flags == "" ? "" : " ") (argument == "" ? "\047\047" : escaped(argument, "[ \t\r\n\"\047\\\\]"))
         }
@@ -158,7 +158,7 @@ with_flags() {
             for (n = words(ENVIRON["REMOVED"], parts); n > 0; n--) removed["--" parts[n]] = 1
             total = words(value[variable], parts)
             for (n = 1; n <= total; n++) {
-                # A flag is `bare` if it has no =. If such a flag is removed, so is the next word, unless that is a flag too.
+                # A flag is bare if it has no =. If such a flag is removed, so is the next word, unless that is a flag too.
                 flag = parts[n]; bare = !sub(/=.*/, "", flag); gsub(/_/, "-", flag)
                 if (!(flag in removed)) add(parts[n])
                 else if (bare && parts[n + 1] !~ /^--?[A-Za-z]/) n++
