@@ -64,4 +64,4 @@ def test_a_fact_that_hangs_is_stopped_and_named():
 
 def test_every_fact_that_uses_the_slowness_includes_its_library():
     scripts = {file.stem: node.fact(file.stem) for file in (NODE / "facts").iterdir()}
-    assert [name for name, text in scripts.items() if "SLOWNESS" in text and LIBRARY not in text] == []
+    assert [name for name, text in scripts.items() if "SLOWNESS" in text and "measure_slowness() {" not in text] == []

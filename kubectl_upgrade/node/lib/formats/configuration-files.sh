@@ -94,7 +94,7 @@ _paths_in_file() {
     case $first in -----BEGIN*) return 0 ;; esac
     [ "$(stat -L -c %s "$1")" -le 262144 ] || return 0
     parse_yaml "$1" '
-        # Visit every scalar below the node `id` (see parse_yaml). `key` is the nearest key above it, in lower case. A value counts as a
+        # Visit every scalar below the node id (see parse_yaml). key is the nearest key above it, in lower case. A value counts as a
         # path if it starts with a slash, or if its key has a name such as kubeConfigFile.
         function walk(id, key,    i, path) {
             for (i = 1; i <= size[id]; i++) walk(items[id, i], keys[id, i] ? tolower(value[keys[id, i]]) : key)

@@ -12,7 +12,7 @@ _parse_kubeconfig() {
     shift 2
     KUBECONFIG_FILE=$file parse_yaml "$file" '
         # Return the ID of the context, cluster or user with this name, or 0. For example, entry("user", "admin") finds the mapping under
-        # `user` in `users: [{name: admin, user: {...}}]`.
+        # user in users: [{name: admin, user: {...}}].
         function entry(what, name,    list, i) {
             list = find(root, what "s")
             for (i = 1; i <= size[list]; i++) if (get(items[list, i], "name") == name) return find(items[list, i], what)
@@ -28,7 +28,7 @@ _parse_kubeconfig() {
             directory = ENVIRON["KUBECONFIG_FILE"]; sub(/[^\/]*$/, "", directory)
             return directory s
         }
-        # Return where a certificate or key is: `data BASE64` if it is embedded, or else `file PATH`, with an empty PATH if it is unset.
+        # Return where a certificate or key is: data BASE64 if it is embedded, or else file PATH, with an empty PATH if it is unset.
         function pem_source(name) { return setting(name "-data") != "" ? "data " setting(name "-data") : "file " setting(name) }
         # Does the user have a token or a credential plugin instead of a client certificate?
         function lacks_certificate() {
