@@ -12,7 +12,7 @@ from kubectl_upgrade.engine.campaigns.campaign import ClusterState
 from kubectl_upgrade.engine.run_state.campaign_state import Campaign
 
 # Clusters in these states start first, even after too many failures. A running or failed run may have left a node
-# drained, and an application's outage may be over by now.
+# drained, and an application's outage may have ended since.
 _URGENT = ("running", "failed", "outage")
 # if an apply ends in one of these states, it has not continued the cluster's unfinished run successfully
 _NOT_RESUMED = {"failed", "blocked", "unreachable", "stale", "invalid"}

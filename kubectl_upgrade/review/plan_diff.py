@@ -35,7 +35,8 @@ class Change(NamedTuple):
     def values(self) -> str:
         """The old and the new value as text, such as `900 -> 5`."""
         if self.was is None or self.now is None:
-            return f"added: {in_words(self.now)}" if self.was is None else f"removed: {in_words(self.was)}"
+            how, value = ("added", self.now) if self.was is None else ("removed", self.was)
+            return f"{how}: {in_words(value) or 'empty'}"
         if isinstance(self.was, list) and isinstance(self.now, list) and len(self.was + self.now) > 2 * _SHORT_LIST:
             return _list_change([*map(in_words, self.was)], [*map(in_words, self.now)])
         return f"{in_words(self.was)} -> {in_words(self.now)}"

@@ -28,7 +28,7 @@ def amount(quantity: str) -> Decimal:
 
     invalid = ParseError(f"{quantity!r} is not a quantity such as 100Mi or 250m")
     try:
-        value: Decimal = parse_quantity(quantity)  # type: ignore[no-untyped-call]
+        value: Decimal = parse_quantity(quantity)  # type: ignore[no-untyped-call]  # the library has no types
     except ValueError as error:
         raise invalid from error
     if not value.is_finite():

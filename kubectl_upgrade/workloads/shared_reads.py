@@ -8,7 +8,7 @@ from kubectl_upgrade.workloads.read_health import HealthReader
 from kubectl_upgrade.workloads.regressions.other_owners import OtherOwners
 from kubectl_upgrade.workloads.shared_list import SharedSelection
 
-# The health gate reuses a list for one second per 100 pods in it, but for at most 5 seconds.
+# The health gate reuses a list for one second per 100 pods in it, up to 5 seconds.
 _PODS_PER_SECOND, _RECENT_SECONDS = 100, 5
 
 

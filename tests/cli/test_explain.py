@@ -89,6 +89,8 @@ def test_every_explanation_fits_a_terminal(name: str, capsys: pytest.CaptureFixt
         ("../README", "explain"),
         ("docs/machine-deployments.md", "guides/workers/machinedeployments"),
         ("guides/air-gap", "guides/packages/air-gapped-clusters"),
+        ("exit-codes", "reference/output/exit-codes"),
+        ("ipvs", "guides/maintenance/"),
         ("guides/take-over/if-the-plan-file-is-lost", "guides/troubleshooting/if-the-plan-file-is-lost"),
         ("prepareahead", "prepareAhead"),
     ],

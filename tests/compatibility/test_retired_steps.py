@@ -16,6 +16,7 @@ from tests.cli.operator_shell import copied, run
 from tests.compatibility.samples import SAMPLES, cluster_after, plan_of, sample_name
 from tests.support import golden
 from tests.support.operator import Operator, assert_upgraded, leftovers
+from tests.support.plan_edits import PLANS
 from tests.support.simulated_program import connected_to
 
 # it was killed when two of three members had the new etcd
@@ -52,7 +53,16 @@ def test_the_advice_of_the_refusal_finishes_the_work(sample, tmp_path, monkeypat
 
 
 def test_a_review_says_that_apply_refuses_the_plan():
-    assert "[blocker/retired-steps]" in run("validate", "--strict", PINNED / "plan.yaml", code=3)
+    output = run("validate", "--strict", PINNED / "plan.yaml", code=3)
+    assert "[blocker/retired-steps]" in output
+    assert "kubectl upgrade-cp plan" in output
+    assert "--waive" not in output
+
+
+def test_a_diff_names_a_field_that_was_added_without_content():
+    older = SAMPLES / "eb7128cc/finished/plan.yaml"
+    lines = run("diff", older, PLANS / "three-control-planes.yaml", code=1).splitlines()
+    assert "applications.data: added: empty" in lines
 
 
 async def abort_pinned(edit=lambda _: {}):

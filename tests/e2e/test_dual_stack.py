@@ -64,9 +64,11 @@ def assert_dual_stack(lab):
     for node in lab.api.get("/api/v1/nodes")["items"]:
         addresses = [one["address"] for one in node["status"]["addresses"] if one["type"] == "InternalIP"]
         assert [*map(family, addresses)] == both, node["metadata"]["name"]
-    # The drain has replaced CoreDNS, so these include new pods.
-    for pod in small_site.pods(lab, "site") + lab.api.get("/api/v1/pods?labelSelector=k8s-app%3Dkube-dns")["items"]:
-        if pod["status"]["phase"] == "Running":
+    # The drains replace the pods of CoreDNS, which shows what new pods get.
+    for selector in ("app%3Dsite", "k8s-app%3Dkube-dns"):
+        pods = lab.api.get(f"/api/v1/pods?labelSelector={selector}&fieldSelector=status.phase%3DRunning")["items"]
+        assert pods, selector
+        for pod in pods:
             assert [family(one["ip"]) for one in pod["status"]["podIPs"]] == both, pod["metadata"]["name"]
     ranges = lab.api.get("/apis/networking.k8s.io/v1/servicecidrs/kubernetes")["spec"]["cidrs"]
     assert [family(one.partition("/")[0]) for one in ranges] == both

@@ -77,9 +77,11 @@ def _terms_named(name: str, others: Sequence[str]) -> list[Term]:
     if text := manual.read(name):
         return [Term(name, "page", text)]
     names = {*others, *manual.titles(), *(term.name for term in known)}
-    # A stored plan may cite a page that is now a section of another one.
-    sections = manual.sections_about(name) if "/" in name else []
-    close = sections[:3] or get_close_matches(name.lower().replace("_", "-"), names, n=3)
+    typed = name.lower().replace("_", "-")
+    similar, sections = get_close_matches(typed, names, n=3), manual.sections_about(name)[:3]
+    # A path, or a whole heading such as `exit-codes`, means a section. Any other name is more likely a typo.
+    means_section = "/" in name or any(section.endswith(f"/{typed}") for section in sections)
+    close = sections if sections and (means_section or not similar) else similar
     meant = f"did you mean {' or '.join(close)}? " if close else ""
     raise UsageError(
         f"there is no check, step, stage, warning, field, term or page {name!r}",

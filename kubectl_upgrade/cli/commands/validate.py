@@ -96,6 +96,8 @@ def _strict_errors(results: list[Json]) -> list[PlanError]:
         return []
     files = list(dict.fromkeys(file for file, _ in disallowed))
     message = f"--strict found {several(len(disallowed), 'warning')} in {some_of(files)}"
+    if any(warning["name"] == "blocker/retired-steps" for _, warning in disallowed):  # no waiver helps
+        return [PlanError(message, fix="create a new plan with `kubectl upgrade-cp plan`")]
     if any(warning["refused"] for _, warning in disallowed):
         return [PlanError(message, fix=_PLAN_AGAIN)]
     flags = " ".join(dict.fromkeys(f"--allow {warning['name']}" for _, warning in disallowed))

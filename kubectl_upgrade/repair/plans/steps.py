@@ -1,6 +1,6 @@
 """The steps of a repair. Each runs the *action* (a script on a node) of the same name, with arguments from the plan.
 
-Words in capitals, such as `REVISION`, stand in for values that are only known once the repair runs.
+Words in capitals, such as `REVISION`, are placeholders for values that only the running repair knows.
 """
 
 from collections.abc import Callable, Mapping

@@ -25,7 +25,7 @@ sudo --list --other-user={USER} | sed '1,/may run the following/d'
 
 
 def administrator_grants(lab: Lab, state: Path) -> Operator:
-    """Grant the rights as described in docs/guides/install.md."""
+    """Grant the permissions as described in docs/guides/install.md."""
     subprocess.run([lab.place.kubectl, "--kubeconfig", lab.kubeconfig, "apply", "-f", RBAC], check=True)
     operator = Operator(lab, state, user=USER, login=USER)
     bundle = operator.run("bundle").stdout

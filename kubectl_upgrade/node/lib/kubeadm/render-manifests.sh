@@ -13,7 +13,7 @@ patches=/etc/kubernetes/patches
 cluster_configuration() (
     call_api kubelet.conf "$1$config_maps/kubeadm-config?pretty=true" || die "$1$config_maps/kubeadm-config answered $code"
     # The response has a line such as `"ClusterConfiguration": "apiServer: {}\napiVersion: …",`. While its escapes are decoded, \x01
-    # stands in for an escaped backslash, so that none is decoded twice.
+    # replaces each escaped backslash, so that none is decoded twice.
     text=$(printf '%s\n' "$answer" | sed -n 's/^ *"ClusterConfiguration": "\(.*\)",\{0,1\}$/\1/p' | head -n 1 |
         sed 's/\\\\/\x01/g; s/\\n/\n/g; s/\\r/\r/g; s/\\t/\t/g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/\\u0026/\&/g')
     case $text in *\\*) die "the ConfigMap kubeadm-config contains a control character" ;; esac
