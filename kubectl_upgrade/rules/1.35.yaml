@@ -44,7 +44,7 @@ containerd:
     - {line: "1.7", minimum: 1.7.28}
     source: https://containerd.io/releases/#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
-  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
+  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kubelet/app/server.go#L1511"}
 
 # from system-validators v1.12.1, which kubeadm runs before each upgrade; it also warns about
 # 5.x kernels without long-term support
@@ -66,7 +66,7 @@ deprecatedProxyModes:
   disabledIn: "1.40"
   gate: KubeProxyIPVS
   removedIn: "1.43"
-  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kube-proxy/app/server_linux.go#L192
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kube-proxy/app/server_linux.go#L192
 
 removedFlags:
 - component: kubelet

@@ -29,7 +29,7 @@ containerd:
     - {line: "2.2", minimum: 2.2.2, why: "`ctr images mount` fails in 2.2.0 and 2.2.1 (containerd/containerd#12549)"}
     source: https://containerd.io/releases/#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
-  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
+  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kubelet/app/server.go#L1511"}
 
 # The kubelet now connects to the runtime's streaming server itself, and takes cri-dockerd's URL, which has no scheme, for HTTPS.
 criDockerd: {gate: ExtendWebSocketsToKubelet, lastAffected: 0.4.4, source: "https://github.com/Mirantis/cri-dockerd/issues/569"}

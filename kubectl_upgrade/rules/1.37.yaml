@@ -51,7 +51,7 @@ containerd:
     - {line: "2.3", minimum: 2.3.0}
     source: https://github.com/containerd/containerd/blob/v2.4.3/RELEASES.md#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
-  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
+  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kubelet/app/server.go#L1511"}
 
 # from system-validators v1.12.1, which kubeadm runs before each upgrade; it also warns about
 # 5.x kernels without long-term support
@@ -80,7 +80,7 @@ notes:
   unlessGate: MemoryQoS
   source: https://github.com/kubernetes/kubernetes/pull/140007
 
-nextProxyDefault: {mode: nftables, since: "1.40", source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kube-proxy/app/server_linux.go#L140"}
+nextProxyDefault: {mode: nftables, since: "1.40", source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kube-proxy/app/server_linux.go#L140"}
 
 removedFlags:
 - component: kube-controller-manager

@@ -1,5 +1,4 @@
 # Rules for upgrades to v1.38. A minor is known to upgrade-cp when it has such a file.
-# They come from the sources of v1.37.3 and of the release candidate v1.38.0-rc.0: compare them with v1.38.0.
 minor: "1.38"
 cgroupV1: refused
 endOfLife: {date: "2028-02-28", source: "https://kubernetes.io/releases/1.38/"}
@@ -16,11 +15,11 @@ undrained:
 
 images:
 - first: 1.38.0-rc.0
-  last: 1.38.0-rc.0
+  last: 1.38.0
   etcd: 3.7.3-0
   coredns: v1.15.0
   pause: 3.10.2
-  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubeadm/app/constants/constants.go#L330
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kubeadm/app/constants/constants.go#L330
 
 containerd:
   # what containerd's maintainers test; neither kubeadm nor the kubelet requires it
@@ -31,7 +30,7 @@ containerd:
     publishedFor: "1.37"
     source: https://github.com/containerd/containerd/blob/v2.4.3/RELEASES.md#kubernetes-support
   # containerd 1.x lacks CRI's RuntimeConfig: kubeadm warns, and the kubelet uses its own cgroupDriver
-  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/cmd/kubelet/app/server.go#L1511"}
+  losing: {below: 2.0.0, source: "https://github.com/kubernetes/kubernetes/blob/v1.38.0/cmd/kubelet/app/server.go#L1511"}
 
 # from system-validators v1.12.1, which kubeadm runs before each upgrade; it also warns about
 # 5.x kernels without long-term support
@@ -46,7 +45,7 @@ notes:
 - since: 1.38.0
   what: "containers do not start if their env file (fileKeyRef) has a line such as KEY='value'#suffix or KEY= 'value'"
   fix: "correct such lines; to see whether pods use env files, run `kubectl get pods -A -o yaml | grep -c fileKeyRef`"
-  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/CHANGELOG/CHANGELOG-1.38.md
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0/CHANGELOG/CHANGELOG-1.38.md
 - since: 1.38.0
   what: tokens of the issuer in --oidc-issuer-url are rejected if their RSA key has more than 4096 bits
   fix: &keys check the keys at the issuer's jwks_uri, and replace longer ones before the upgrade
@@ -68,10 +67,10 @@ notes:
 kubeletConversions:
 - what: the checkpoints of pod resources
   requiredBy: "1.39"
-  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/pkg/kubelet/allocation/state/checkpoint_v1.go#L33
+  source: https://github.com/kubernetes/kubernetes/blob/v1.38.0/pkg/kubelet/allocation/state/checkpoint_v1.go#L33
 
 removedGates:
-- {gate: AggregatedDiscoveryRemoveBetaType, value: true, defaultSince: "1.33", source: &gates https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/test/compatibility_lifecycle/reference/versioned_feature_list.yaml}
+- {gate: AggregatedDiscoveryRemoveBetaType, value: true, defaultSince: "1.33", source: &gates https://github.com/kubernetes/kubernetes/blob/v1.38.0/test/compatibility_lifecycle/reference/versioned_feature_list.yaml}
 - {gate: AllowOverwriteTerminationGracePeriodSeconds, value: false, defaultSince: "1.32", source: *gates}
 - {gate: CRDValidationRatcheting, value: true, defaultSince: "1.30", source: *gates}
 - {gate: CustomResourceFieldSelectors, value: true, defaultSince: "1.31", source: *gates}
@@ -121,4 +120,4 @@ lockedGates:
 - {gate: WatchList, value: true, source: *gates}
 
 removedApis:
-- {groupVersion: resource.k8s.io/v1beta1, source: https://github.com/kubernetes/kubernetes/blob/v1.38.0-rc.0/api/discovery/aggregated_v2.json}
+- {groupVersion: resource.k8s.io/v1beta1, source: https://github.com/kubernetes/kubernetes/blob/v1.38.0/api/discovery/aggregated_v2.json}

@@ -7,9 +7,9 @@ from tests.e2e.support.running_pods import upgrade_under_running_pods
 
 pytestmark = pytest.mark.before_release
 SCENARIO = {
-    "proves": "The hop to the release candidate works, and can be rolled back.",
+    "proves": "The hop to the newest minor version works, and can be rolled back.",
     "nodes": ["1+1"],
-    "versions": "v1.37 to v1.38.0-rc.0",
+    "versions": "v1.37 to v1.38",
 }
 
 

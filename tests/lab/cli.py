@@ -43,7 +43,7 @@ def _packages(_: argparse.Namespace) -> int:
 def _build(args: argparse.Namespace) -> int:
     lab = Lab(_spec(args))
     lab.build()
-    if max(lab.spec.versions).minor_name == minors.known()[-1]:
+    if max(lab.spec.versions).minor_name == minors.USUAL:
         kubeadm_suite.build(lab.cache)
     return 0
 

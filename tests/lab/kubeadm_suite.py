@@ -12,8 +12,8 @@ LIMIT = 600
 
 
 def build(cache: Cache) -> Path:
-    """Compile the suite of the newest minor."""
-    module = minors.MINORS / minors.known()[-1] / "kubernetes"
+    """Compile the suite of the minor to which the typical cluster is upgraded."""
+    module = minors.USUAL_MODULE
 
     def make(directory: Path) -> None:
         argv = ["go", "test", "-c", "-vet=off", *minors.FLAGS, "-ldflags", minors.STRIPPED, "-o", directory / "suite"]

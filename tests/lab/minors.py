@@ -19,6 +19,9 @@ from tests.lab.namespaces import machine_network
 from tests.lab.versions import Version
 
 MINORS = Path(__file__).parent / "minors"
+# Most scenarios upgrade to this minor. Helper programs are built with its module, so that they share compiled packages.
+USUAL = "v1.37"
+USUAL_MODULE = MINORS / USUAL / "kubernetes"
 ETCDCTL = Path(__file__).parent / "etcdctl"
 COREDNS = Path(__file__).parent / "coredns"
 CRICTL = Path(__file__).parent / "crictl"
@@ -147,7 +150,7 @@ def build(cache: Cache, version: Version, source: str = "") -> Release:
     if (found := _line(source_version_in(etcd_module / "go.mod", ETCD))) != _line(etcd_version):
         raise LabError(f"{etcd_module} has etcd {found}, but kubeadm {version} asks for {etcd_version}")
     etcd = _etcd(cache, etcd_module, etcd_version)
-    pause = _pause_source(_module(known()[-1] if downloaded else minor, "kubernetes"))
+    pause = _pause_source(_module(USUAL if downloaded else minor, "kubernetes"))
     etcd_before = None if minor == source else _etcd_before(cache, minor)
     crictl = tools(cache, "crictl", CRICTL, STRIPPED) / "crictl" if version < FIRST_WITHOUT_CRICTL else None
     return Release(version, kubernetes, etcd, coredns, pause, images, etcd_before, crictl)

@@ -40,7 +40,7 @@ _FLAGS = {
 @contextmanager
 def regulated(lab: Lab, directory: Path) -> Iterator[Path]:
     """Yields a kubeconfig that logs in with OIDC. `directory` also gets requests.log, from the company's services."""
-    module = minors.MINORS / "v1.37/kubernetes"
+    module = minors.USUAL_MODULE
     binary = minors.tools(lab.cache, "company", module, minors.STRIPPED, SOURCE) / "company"
     registry.push(images.image(lab.cache, "company", "lab", images.Content("/company", {"company": binary})))
     pair = authority.pair(lab.place, "company", f"IP:{GATEWAY}")

@@ -29,7 +29,7 @@ def csi(lab: Lab, name: str, node: str) -> dict[str, Any]:
 
 def install_csi_driver(lab: Lab) -> None:
     """Run the driver on every node. It is built with the libraries of Kubernetes' own Go module."""
-    module = minors.MINORS / minors.known()[-1] / "kubernetes"
+    module = minors.USUAL_MODULE
     binary = minors.tools(lab.cache, "csi-driver", module, minors.STRIPPED, CSI_SOURCE) / "csi-driver"
     registry.push(images.image(lab.cache, "csi-driver", "lab", images.Content("/csi-driver", {"csi-driver": binary})))
     driver = {"metadata": {"name": CSI_DRIVER}, "spec": {"attachRequired": False}}

@@ -27,7 +27,7 @@ def build(cache: Cache, release: Release, root: Path) -> list[Image]:
     static, nonroot = distroless.static(cache, root), distroless.static(cache, root, nonroot=True)
     iptables = distroless.iptables(cache, root, conntrack=release.version < FIRST_WITHOUT_CONNTRACK)
     shell = distroless.debian(cache, root) / "bin/bash-static"
-    module = minors.MINORS / minors.known()[-1] / "kubernetes"
+    module = minors.USUAL_MODULE
     runner = minors.tools(cache, "go-runner", module, minors.STRIPPED, GO_RUNNER) / "kube-log-runner"
     recipes: dict[str, Callable[[str], Content]] = {
         "kube-apiserver": lambda _: component(release.kubernetes / "kube-apiserver", runner, static),
@@ -53,7 +53,7 @@ def build(cache: Cache, release: Release, root: Path) -> list[Image]:
 def component(binary: Path, runner: Path, base: Base) -> Content:
     """kube-apiserver, kube-controller-manager or kube-scheduler.
 
-    Recipes: kubernetes/kubernetes v1.29.4 to v1.38.0-rc.0, build/server-image/Dockerfile and kube-apiserver/Dockerfile.
+    Recipes: kubernetes/kubernetes v1.29.4 to v1.38.0, build/server-image/Dockerfile and kube-apiserver/Dockerfile.
     Their base is go-runner: kubernetes/release, images/build/go-runner/Dockerfile at 0913ee785832.
     """
     capability = CAP_NET_BIND_SERVICE if binary.name == "kube-apiserver" else None
@@ -66,7 +66,7 @@ def component(binary: Path, runner: Path, base: Base) -> Content:
 def proxy(version: Version, binary: Path, runner: Path, base: Base) -> Content:
     """kube-proxy. Its base has no entry point, and the Dockerfile sets one only since v1.36.
 
-    Recipe: kubernetes/kubernetes v1.29.4 to v1.38.0-rc.0, build/server-image/Dockerfile.
+    Recipe: kubernetes/kubernetes v1.29.4 to v1.38.0, build/server-image/Dockerfile.
     """
     entry = "/go-runner" if version >= FIRST_PROXY_WITH_ENTRYPOINT else ""
     return Content(entry, {f"{BIN}/kube-proxy": binary, "go-runner": runner}, base=base)
@@ -104,7 +104,7 @@ def coredns(tag: str, binary: Path, base: Base) -> Content:
 def pause(binary: Path) -> Content:
     """The sandbox image, which has nothing but its binary.
 
-    Recipe: kubernetes/kubernetes v1.29.4 to v1.38.0-rc.0, build/pause/Dockerfile and Makefile.
+    Recipe: kubernetes/kubernetes v1.29.4 to v1.38.0, build/pause/Dockerfile and Makefile.
     """
     return Content("/pause", {"pause": binary}, {"User": "65535:65535", "WorkingDir": "/"})
 
