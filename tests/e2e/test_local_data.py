@@ -36,7 +36,8 @@ VOLUMES = {
 def as_administrator(lab, command):
     """Type a command into a shell on the operator's machine."""
     path = f"{conda_forge.download(lab.cache, lab.spec.version)}:{os.defpath}"
-    subprocess.run(["sh", "-c", command], env={"PATH": path, "KUBECONFIG": lab.kubeconfig}, check=True, timeout=300)
+    environment = os.environ | {"PATH": path, "KUBECONFIG": lab.kubeconfig}
+    subprocess.run(["sh", "-c", command], env=environment, check=True, timeout=300)
 
 
 def deploy(lab):

@@ -11,6 +11,7 @@ from tests.e2e.support.clusters import new_cluster
 from tests.e2e.support.nodes import node_states
 from tests.e2e.support.operator import FROM, TO, WAIVER, Operator
 from tests.e2e.support.restarts import not_serving
+from tests.lab.namespaces import machine_network
 from tests.support.output import lines_with
 
 pytestmark = pytest.mark.before_release
@@ -32,6 +33,7 @@ def lab():
         yield cluster
 
 
+@machine_network()
 def install(commit, directory):
     """Install a release into an environment of its own, and return its program."""
     archive, environment = directory / "source.tar.gz", directory / "venv"
