@@ -120,6 +120,8 @@ runs:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:15Z', seconds: 50}
+  local_data:
+  - {outcome: passed, code: 028ad204e1ba, commit: b2b53ef83890, finished: '2027-01-08T22:30:51Z', seconds: 537, cluster: 72d3f4b3, beside: released_runs}
   lost_plan:
   - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:58:18Z', seconds: 499, cluster: e9ac83b2, beside: one_node_script last_lines}
   lost_quorum:
