@@ -51,6 +51,11 @@ carried:
   commit: 1b916f00f891
   because: Only the advice of one error, for a container runtime that does not respond, and a comment changed.
   repeat: []
+- old: 028ad204e1ba
+  new: d555e62e8273
+  commit: b281652a8387
+  because: 'Only the rules changed: they list the images of v1.38.0, and link to its source instead of its release candidate.'
+  repeat: []
 runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
