@@ -83,8 +83,10 @@ runs:
   - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:16:50Z', seconds: 955}
   disk_budget:
   - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:27:35Z', seconds: 251, cluster: 72d3f4b3}
+  dual_stack:
+  - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:44:57Z', seconds: 563, cluster: a7804368}
   first_upgrade:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:38:51Z', seconds: 222, cluster: 72d3f4b3}
+  - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:53:18Z', seconds: 501, cluster: 72d3f4b3}
   five_minors:
   - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:08:58Z', seconds: 1212, cluster: 988db0c5, beside: hops_oldest}
   forecast:
@@ -157,7 +159,7 @@ runs:
   one_restart:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
   packaging:
-  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:39:33Z', seconds: 182}
+  - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:35:34Z', seconds: 281}
   pinned_database:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
   plain_binaries:
