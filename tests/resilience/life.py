@@ -8,6 +8,7 @@ A life is told in one line, each fault in brackets after the decision that it st
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
+from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -129,7 +130,15 @@ async def _decide(now: Situation, decision: Decision) -> Moment:
     broken = await broken_rule(now, state)
     if broken:
         raise DefectError(broken)
-    return Moment(outcome, points, state)
+    return Moment(outcome, points, state if now.version else _without_kubeadm(state))
+
+
+def _without_kubeadm(state: dict[str, Any]) -> dict[str, Any]:
+    """Nodes install kubeadm while they wait for their turn, so a fault changes which of them have it at a stop."""
+    state = deepcopy(state)
+    for node in state.get("nodes", {}).values():
+        del node["packages"]["kubeadm"], node["repository"]
+    return state
 
 
 def _restart_kubelets(state: Mapping[str, Any]) -> None:

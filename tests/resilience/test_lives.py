@@ -54,6 +54,11 @@ from tests.resilience.life import Life, defect_of
             "1+1 v1.35.4; upgrade v1.37.1 by-kubeadm until=v1.36.8/control-plane-kubelets/cp1/install-kubelet; "
             "abort [node-reboot,node=cp1,nth=7]"
         ),
+        # allowed: a fault on one node keeps the next one from installing kubeadm while the run stops
+        (
+            "3+2 v1.35.2; upgrade v1.36.8 two-step until=v1.36.8/first-control-plane/cp1/kubeadm-preflight "
+            "[action-fails,moment=after,nth=31]; settle"
+        ),
         # allowed: an aborted hop leaves etcd newer than it was at this version before
         (
             "1+1 v1.35.2; upgrade v1.36.8; rollback yes; "
