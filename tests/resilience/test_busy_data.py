@@ -29,3 +29,11 @@ def test_busy_runs_name_what_they_lose_and_miss_only_what_no_spec_shows():
     assert [fault for one in outcomes for fault in one.faults] == []
     assert any(lost.is_state and lost.name not in one.missed_state for one in outcomes for lost in one.lost)
     assert {name for one in outcomes for name in one.missed_state} <= {"shop/gallery"}
+
+
+@pytest.mark.slow
+def test_a_run_rightly_stops_for_a_database_that_has_arrived_from_a_node_outside_its_plan():
+    outcome = loop.run(one_run(223_798_544, Setup(6, add_ons=False, data=True)))
+    assert (outcome.exit_code, outcome.truth.endangered) == (judge.FAILED, {"shop/mysql"})
+    assert outcome.faults == []
+    assert "shop/mysql" not in [lost.name for lost in outcome.lost]

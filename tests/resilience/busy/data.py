@@ -25,10 +25,11 @@ class DataApps:
 
     def __init__(self, model, workers, seed):
         chance = random.Random(f"data {seed}")  # noqa: S311 - no secret
-        self._apps, self._evicted = [], set()
+        self._apps, self._first_nodes, self._evicted = [], {}, set()
         for name, (kind, mounts, _) in _APPS.items():
             if chance.random() < _SHARE:
-                self._apps.append(DataApp(model, kind, name, [chance.choice(workers)], mounts(model)))
+                self._first_nodes[name] = chance.choice(workers)
+                self._apps.append(DataApp(model, kind, name, [self._first_nodes[name]], mounts(model)))
         evict = model.workloads.evict
 
         def evict_and_note(at, body, *, dry_run=False):
@@ -42,3 +43,8 @@ class DataApps:
     def lost(self):
         losers = (app for app in self._apps if any(record.writer in self._evicted for record in app.lost))
         return [LostData(f"shop/{app.name}", is_state=_APPS[app.name][2]) for app in losers]
+
+    def moved_from(self, nodes):
+        """The workloads that had their state on one of these nodes, and have started afresh on another one."""
+        moved = (app for app in self._apps if self._first_nodes[app.name] in nodes and app.lost)
+        return frozenset(f"shop/{app.name}" for app in moved if _APPS[app.name][2])

@@ -103,6 +103,8 @@ class Truth:
     """what has failed during the run. The result has to mention it, even if it has recovered"""
     down: Worse = Worse()
     """the applications that have lost their last Ready pod. The exit code has to show them"""
+    endangered: frozenset[str] = frozenset()
+    """workloads whose state a drain would delete or leave behind, although nobody has accepted that"""
 
     @property
     def nothing_is_broken(self):
@@ -189,11 +191,8 @@ def faults(truth, exit_code, output, comparison):
     if exit_code in FINISHED or (exit_code == PAUSED and truth.pauses):
         if any(one.must_stop for one in truth.damage):
             yield "false-success"
-    elif truth.harmless:
-        yield "needless-stop"
-    elif exit_code != FAILED or not any(_mentions(output, name) for name in truth.causes):
-        is_for_bystander = exit_code == FAILED and any(_mentions(output, name) for name in truth.bystanders)
-        yield "needless-stop" if is_for_bystander else "unexplained-stop"
+    else:
+        yield from _wrong_stop(truth, exit_code, output)
     if exit_code in FINISHED:
         yield from _wrong_exit_code(truth, exit_code)
         if comparison is None or any(mistakes(truth, comparison)):
@@ -204,6 +203,18 @@ def faults(truth, exit_code, output, comparison):
             yield "false-claim"
     if truth.damaged_nodes > truth.limit + min(truth.vanished_nodes, 1):
         yield "spread"
+
+
+def _wrong_stop(truth, exit_code, output):
+    def stops_for(names):
+        return exit_code == FAILED and any(_mentions(output, name) for name in names)
+
+    if stops_for(truth.endangered):
+        return
+    if truth.harmless:
+        yield "needless-stop"
+    elif not stops_for(truth.causes):
+        yield "needless-stop" if stops_for(truth.bystanders) else "unexplained-stop"
 
 
 def _wrong_exit_code(truth, exit_code):

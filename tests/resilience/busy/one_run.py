@@ -232,6 +232,8 @@ async def one_run(seed, setup):
         if code == judge.PAUSED and busy.pause_seconds:
             code, output = await run.resume_after_pause(plan)
     truth = busy.truth(pauses=pauses)
+    if data_apps:  # the plan asks for no consent for the workloads of nodes that it leaves out
+        truth = replace(truth, endangered=data_apps.moved_from(busy.excluded).difference(plan.may_lose))
     comparison = run.report().get("comparison") if code in judge.FINISHED else None
     faults = list(judge.faults(truth, code, output, comparison))
     if not add_harm and (busy.outages or any(map(was_evicted, busy.runners))):
