@@ -7,7 +7,6 @@ Only the seeds whose harm could abuse that excuse are tried, and only until one 
 
 import argparse
 import inspect
-import multiprocessing
 import sys
 import textwrap
 from collections.abc import Callable
@@ -213,18 +212,11 @@ def noticing_test(mutant):
     """The mutant's test, if it fails only with the mutant."""
     if not mutant.test:
         return ""
-    with weakened(mutant):
-        fails = _run_test(mutant.test) == pytest.ExitCode.TESTS_FAILED
-    return mutant.test if fails and _run_test(mutant.test) == pytest.ExitCode.OK else ""
-
-
-def _run_test(test):
-    """Returns pytest's exit code. pytest can start only once in a process, and a forked one inherits the mutant."""
-    process = multiprocessing.get_context("fork").Process(target=lambda: sys.exit(pytest.main([test])))
+    words = [mutant.test]
     with redirect_stdout(StringIO()):
-        process.start()
-    process.join()
-    return process.exitcode
+        with weakened(mutant):
+            fails = pytest.main(words) == pytest.ExitCode.TESTS_FAILED
+        return mutant.test if fails and pytest.main(words) == pytest.ExitCode.OK else ""
 
 
 def main(words):
