@@ -67,8 +67,9 @@ runs:
   - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:34:18Z', seconds: 515, cluster: '23847864', beside: reviewed_upgrade}
   busy:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:30:42Z', seconds: 5}
+  - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:07Z', seconds: 24, explanation: 'The test: its judge called a stop needless that kept a drain from leaving a database''s data behind. That database had come from a node outside the plan.'}
   chaos:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:31:25Z', seconds: 43}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:12:27Z', seconds: 340}
   cilium:
   - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T15:57:59Z', seconds: 1283, cluster: 1d30bab1}
   connection_hold:
@@ -80,7 +81,7 @@ runs:
   containerd_tarball:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:56:38Z', seconds: 557, cluster: d5314409, beside: rollback_partial lost_quorum}
   crash-matrix:
-  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:16:50Z', seconds: 955}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T02:01:17Z', seconds: 1516}
   disk_budget:
   - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:27:35Z', seconds: 251, cluster: 72d3f4b3}
   dual_stack:
@@ -92,9 +93,10 @@ runs:
   forecast:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:12:06Z', seconds: 948, cluster: abf89458, beside: renewal}
   fuzz:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:51Z', seconds: 14}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:35:30Z', seconds: 38}
   gate-mutation:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:31Z', seconds: 30}
+  - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:22Z', seconds: 15, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
   hardened:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
   health_gate:
@@ -114,7 +116,7 @@ runs:
   job:
   - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:41:13Z', seconds: 569, cluster: c5177ac6, beside: rpm}
   journal:
-  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:19:29Z', seconds: 158}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:29:55Z', seconds: 467}
   jump-host:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:36:32Z', seconds: 19}
   kept_settings:
@@ -127,6 +129,7 @@ runs:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:15Z', seconds: 50}
+  - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:18:39Z', seconds: 372, explanation: 'The test: it compared which nodes had installed kubeadm ahead of their turn when a run stopped, which a fault on one of them changes.'}
   local_data:
   - {outcome: passed, code: 028ad204e1ba, commit: b2b53ef83890, finished: '2027-01-08T22:30:51Z', seconds: 537, cluster: 72d3f4b3, beside: released_runs}
   lost_plan:
@@ -150,6 +153,7 @@ runs:
   - {outcome: passed, code: 3f0a703866ba, commit: ec5b8b3b0c01, finished: '2027-01-05T19:57:51Z', seconds: 382, cluster: 3343c87c}
   mutation:
   - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:31:36Z', seconds: 629}
+  - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:53Z', seconds: 44, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
   no_drain:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
@@ -173,7 +177,7 @@ runs:
   production_guide:
   - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:49:57Z', seconds: 471, cluster: abf89458, beside: one_node_script}
   races:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:25Z', seconds: 11}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:19:43Z', seconds: 64}
   rare_actions:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:42:09Z', seconds: 603, cluster: f3201314, beside: two_step}
   refusals:
@@ -186,11 +190,13 @@ runs:
   repair:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:56:50Z', seconds: 1455, cluster: 349de49c, beside: stops health_gate single_control_plane}
   repair-matrix:
-  - {outcome: passed, code: f99e14226222, commit: 70f4b43075f6, finished: '2027-01-05T03:21:08Z', seconds: 100}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:09Z', seconds: 253}
   repair_large:
   - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:44Z', seconds: 593, cluster: 8d6fb3b9, beside: workloads plain_binaries rpm}
   repair_single:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:07:40Z', seconds: 662, cluster: 72d3f4b3, beside: lost_quorum}
+  results:
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:06:47Z', seconds: 172}
   reviewed_upgrade:
   - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:29:43Z', seconds: 531, cluster: 58a69071, beside: breakages broken_network}
   rhel:
@@ -214,7 +220,7 @@ runs:
   stock_machine:
   - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:21:33Z', seconds: 1918, cluster: 8320eb47}
   stopped-lives:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:38Z', seconds: 14}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:22:09Z', seconds: 107}
   stops:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:53Z', seconds: 1127, cluster: 72d3f4b3, beside: two_step one_drain repair}
   three_minors:
@@ -242,7 +248,7 @@ runs:
   virtual_machine:
   - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:36:37Z', seconds: 904, cluster: 1211eb6c}
   waves:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:02Z', seconds: 11}
+  - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:36:01Z', seconds: 31}
   workers:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:23:30Z', seconds: 776, cluster: abf89458, beside: released_plans interrupted}
   workloads:
