@@ -66,8 +66,8 @@ runs:
   broken_network:
   - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:34:18Z', seconds: 515, cluster: '23847864', beside: reviewed_upgrade}
   busy:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:30:42Z', seconds: 5}
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:07Z', seconds: 24, explanation: 'The test: its judge called a stop needless that kept a drain from leaving a database''s data behind. That database had come from a node outside the plan.'}
+  - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:04:35Z', seconds: 15}
   chaos:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:12:27Z', seconds: 340}
   cilium:
@@ -95,8 +95,8 @@ runs:
   fuzz:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:35:30Z', seconds: 38}
   gate-mutation:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:33:31Z', seconds: 30}
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:22Z', seconds: 15, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
+  - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:05:37Z', seconds: 62}
   hardened:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
   health_gate:
@@ -128,8 +128,8 @@ runs:
   layouts:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:32:15Z', seconds: 50}
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:18:39Z', seconds: 372, explanation: 'The test: it compared which nodes had installed kubeadm ahead of their turn when a run stopped, which a fault on one of them changes.'}
+  - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:04:20Z', seconds: 182}
   local_data:
   - {outcome: passed, code: 028ad204e1ba, commit: b2b53ef83890, finished: '2027-01-08T22:30:51Z', seconds: 537, cluster: 72d3f4b3, beside: released_runs}
   lost_plan:
@@ -152,8 +152,8 @@ runs:
   moved_socket:
   - {outcome: passed, code: 3f0a703866ba, commit: ec5b8b3b0c01, finished: '2027-01-05T19:57:51Z', seconds: 382, cluster: 3343c87c}
   mutation:
-  - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:31:36Z', seconds: 629}
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:53Z', seconds: 44, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
+  - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:14:49Z', seconds: 552}
   no_drain:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
