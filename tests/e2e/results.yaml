@@ -63,6 +63,8 @@ runs:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
   breakages:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:25:43Z', seconds: 1083, cluster: b82c4e5a, beside: lost_quorum reviewed_upgrade}
+  broken_files:
+  - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:23:07Z', seconds: 498, cluster: 86d06965}
   broken_network:
   - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:34:18Z', seconds: 515, cluster: '23847864', beside: reviewed_upgrade}
   busy:
@@ -121,6 +123,8 @@ runs:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:36:32Z', seconds: 19}
   kept_settings:
   - {outcome: passed, code: f99e14226222, commit: 9907ec43495d, finished: '2027-01-05T05:33:23Z', seconds: 593, cluster: 1a4c1b2a, beside: interrupted boot_webhook}
+  killed_action:
+  - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:30:37Z', seconds: 450, cluster: 86d06965}
   lab:
   - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T16:12:57Z', seconds: 898, cluster: 2b0c557c}
   last_lines:
@@ -162,6 +166,8 @@ runs:
   - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:51:59Z', seconds: 645, cluster: 4cbd39a6, beside: rpm production_guide lost_plan}
   one_restart:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
+  outages:
+  - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:36:51Z', seconds: 374, cluster: 3ebca389}
   packaging:
   - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:35:34Z', seconds: 281}
   pinned_database:
