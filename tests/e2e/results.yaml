@@ -122,7 +122,7 @@ runs:
   jump-host:
   - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:36:32Z', seconds: 19}
   kept_settings:
-  - {outcome: passed, code: f99e14226222, commit: 9907ec43495d, finished: '2027-01-05T05:33:23Z', seconds: 593, cluster: 1a4c1b2a, beside: interrupted boot_webhook}
+  - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:35:14Z', seconds: 696, cluster: 1a4c1b2a, beside: released_runs trial}
   killed_action:
   - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:30:37Z', seconds: 450, cluster: 86d06965}
   lab:
@@ -191,6 +191,8 @@ runs:
   regulated:
   - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
   - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
+  released_runs:
+  - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:27:04Z', seconds: 784, cluster: c5177ac6, beside: repair_single kept_settings}
   renewal:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
   repair:
@@ -200,7 +202,7 @@ runs:
   repair_large:
   - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:44Z', seconds: 593, cluster: 8d6fb3b9, beside: workloads plain_binaries rpm}
   repair_single:
-  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:07:40Z', seconds: 662, cluster: 72d3f4b3, beside: lost_quorum}
+  - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:23:37Z', seconds: 576, cluster: 72d3f4b3, beside: released_runs}
   results:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:06:47Z', seconds: 172}
   reviewed_upgrade:
@@ -232,7 +234,7 @@ runs:
   three_minors:
   - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:15:00Z', seconds: 1270, cluster: 049f99ec, beside: hops_newest}
   trial:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:04:17Z', seconds: 702, cluster: f3201314, beside: one_restart}
+  - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:07Z', seconds: 963, cluster: f3201314, beside: kept_settings workloads}
   trial_external_etcd:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:21:01Z', seconds: 155, cluster: e539f62c, beside: try_pod}
   trial_size:
@@ -258,6 +260,6 @@ runs:
   workers:
   - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:23:30Z', seconds: 776, cluster: abf89458, beside: released_plans interrupted}
   workloads:
-  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:22:53Z', seconds: 645, cluster: e9ac83b2, beside: renewal repair_large}
+  - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:05Z', seconds: 470, cluster: e9ac83b2, beside: trial}
   world:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:21:08Z', seconds: 159, cluster: 69f0b2b0}
