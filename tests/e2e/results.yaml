@@ -102,15 +102,15 @@ runs:
   hardened:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
   health_gate:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:51:37Z', seconds: 1124, cluster: 1c8dd30d, beside: repair}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:47:56Z', seconds: 1327, cluster: 1c8dd30d, beside: hops_newest}
   hops_compiled:
   - {outcome: passed, code: 3f0a703866ba, commit: bcd200192997, finished: '2027-01-05T19:51:28Z', seconds: 2188, cluster: 122cb486, beside: hops_newest}
   hops_newest:
-  - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:29:00Z', seconds: 2108, cluster: ad01f91b, beside: three_minors hops_compiled}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:50:57Z', seconds: 1508, cluster: 684e8f49, beside: health_gate rpm}
   hops_oldest:
   - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:11:21Z', seconds: 1356, cluster: ccee734c, beside: five_minors}
   interrupted:
-  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:32:04Z', seconds: 1124, cluster: 349de49c, beside: workers kept_settings}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:19:55Z', seconds: 1738, cluster: 349de49c, beside: rpm single_control_plane}
   ipv6:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:35:09Z', seconds: 344, cluster: 1b62f4d5}
   ipvs_guide:
@@ -128,7 +128,7 @@ runs:
   lab:
   - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T16:12:57Z', seconds: 898, cluster: 2b0c557c}
   last_lines:
-  - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:59:20Z', seconds: 441, cluster: e9ac83b2, beside: lost_plan}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:38:26Z', seconds: 346, cluster: e9ac83b2, beside: repair}
   layouts:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
   lives:
@@ -216,11 +216,11 @@ runs:
   rollback_single:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:14:05Z', seconds: 892, cluster: 272dabef, beside: two_step}
   rpm:
-  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:42:05Z', seconds: 655, cluster: e7ee4191, beside: repair_large job one_node_script}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:58:15Z', seconds: 618, cluster: e7ee4191, beside: hops_newest interrupted}
   shell-mutation:
   - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:41:33Z', seconds: 597}
   single_control_plane:
-  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:10:33Z', seconds: 1135, cluster: c5177ac6, beside: repair released_plans}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:32:39Z', seconds: 2062, cluster: c5177ac6, beside: interrupted try_pod repair}
   slow_nodes:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:47:21Z', seconds: 1573, cluster: 5954c54d, beside: boot_webhook rollback_partial}
   stalled_disk:
@@ -242,7 +242,7 @@ runs:
   trial_third_node:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:58Z', seconds: 401, cluster: 836dda81, beside: one_restart disk_budget}
   try_pod:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:22:34Z', seconds: 404, cluster: e9ac83b2, beside: prepare trial_external_etcd containerd_recovery}
+  - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:28:23Z', seconds: 508, cluster: e9ac83b2, beside: single_control_plane}
   two_step:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:21:41Z', seconds: 1348, cluster: 836dda81, beside: rollback_single stops}
   typical:
