@@ -11,8 +11,8 @@ BACKUPS = "/var/backups/upgrade-cp"
 VERSION = "v1.35.4"
 
 
-def save(machine: Machine, digit: str, keep: str) -> str:
-    done = machine.act("backup-etcd", VERSION, digit * 8, keep)
+def save(machine: Machine, digit: str, *keep: str) -> str:
+    done = machine.act("backup-etcd", VERSION, digit * 8, *keep)
     assert done.code == 0, done.text
     return f"{BACKUPS}/{digit * 8}-{VERSION}"
 
@@ -23,8 +23,8 @@ def stored(machine: Machine) -> str:
 
 
 def test_only_the_oldest_rotated_backups_are_deleted(etcd: Machine) -> None:
-    etcd.must(f"rm {save(etcd, '1', 'all')}/.on-demand")  # as from an upgrade
-    etcd.must(f"echo >{save(etcd, '2', 'all')}/.on-demand")  # not marked as rotated
+    etcd.must(f"rm {save(etcd, '1')}/.on-demand")  # as from an upgrade
+    save(etcd, "2")
     for digit in "cba":
         newest = save(etcd, digit, "2")
     assert {one.name[0]: one.on_demand for one in etcd.fact("backups")} == {"1": False, "2": True, "a": True, "b": True}
@@ -62,5 +62,5 @@ def test_a_backup_without_a_current_snapshot_replaces_none(etcd: Machine) -> Non
 
 
 def test_invalid_arguments_are_refused(node: Machine) -> None:
-    for words in (("../../..", "1"), ("''", "1"), ("aaaaaaaa",), ("aaaaaaaa", "0")):
+    for words in (("../../..",), ("''", "1"), ("aaaaaaaa", "0")):
         assert node.act("backup-etcd", VERSION, *words).code == 2

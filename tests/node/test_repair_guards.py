@@ -104,6 +104,18 @@ def test_a_corrupt_or_empty_member_replaces_no_backup(members, line):
     refused("has lost")
 
 
+def test_a_repair_takes_its_backup_despite_an_alarm_and_keeps_it(members):
+    site = members(1, "3.7")
+    node = site.machines["cp1"]
+    curl = f"curl --fail --noproxy '*' --cacert {PKI}/ca.crt --cert {PKI}/server.crt --key {PKI}/server.key"
+    node.must(f"""{curl} {site.url("cp1", 2379)}/v3/maintenance/alarm -d '{{"action":1,"alarm":2}}'""")
+    done = node.act("backup-etcd", "v1.36.3", "0000000a")
+    assert done.code == 0, done.text
+    site.etcdctl("cp1", "alarm disarm")
+    assert node.act("backup-etcd", "v1.36.3", "0000000b", "1").code == 0
+    assert node.must("ls /var/backups/upgrade-cp").split() == ["0000000a-v1.36.3", "0000000b-v1.36.3"]
+
+
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_a_damaged_secret_is_not_printed(members, line):
     site = members(1, line)

@@ -17,7 +17,7 @@ def rotate(shell, *names):
     """Make on-demand backups, the oldest first."""
     back_up(shell, *names)
     shell.include("on-demand-backups")
-    marks = (f"mark_on_demand {name} && touch -d @{age} {name}/.on-demand" for age, name in enumerate(names, 8))
+    marks = (f"mark_on_demand {name} 2 && touch -d @{age} {name}/.on-demand" for age, name in enumerate(names, 8))
     assert shell.run(" && ".join([f"cd {BACKUPS}", *marks])).code == 0
 
 
@@ -71,7 +71,7 @@ def test_a_complete_backup_is_no_leftover(shell, failing):
 def test_rotation_keeps_the_newest_backups_and_all_that_are_not_its_own(shell, new, keep, left):
     rotate(shell, "renamed", C, A, B)
     back_up(shell, D, E)
-    done = shell.run(f"echo >{BACKUPS}/{D}/.on-demand; delete_older_backups {BACKUPS}/{new} {keep}")
+    done = shell.run(f"mark_on_demand {BACKUPS}/{D} ''; delete_older_backups {BACKUPS}/{new} {keep}")
     assert (done.code, "tail:" in done.text) == (0, False)
     assert shell.names(BACKUPS) == {*left, "renamed", D, E}
 
@@ -91,8 +91,8 @@ def test_the_next_backup_finishes_an_interrupted_deletion(shell, failing, left):
 
 def test_a_backup_that_cannot_be_marked_fails(shell):
     shell.include("on-demand-backups")
-    assert shell.run("mark_on_demand /missing").failed
-    assert shell.run("mark_on_demand /run", "sync *").failed
+    assert shell.run("mark_on_demand /missing 2").failed
+    assert shell.run("mark_on_demand /run 2", "sync *").failed
 
 
 @pytest.fixture

@@ -3,8 +3,9 @@
 # the certificates, keys and other files that the manifests name, and kubeadm's objects in the API. The backup stays after the run.
 # A line `Not saved: …` names a part that is missing from the backup.
 #
-# VERSION ID KEEP takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current
-# one. It then deletes all but the newest KEEP on-demand backups. If KEEP is `all`, it deletes none.
+# VERSION ID takes an on-demand backup instead, which belongs to no upgrade: ID is 8 hexadecimal digits, and VERSION the current one.
+# A repair takes such a backup, which is never rotated. `backups save` adds KEEP, which deletes all but the newest KEEP of the backups
+# that were taken with KEEP. If KEEP is `all`, it deletes none.
 # The node ends a backup that slows the live API server down (watch.sh), unless `unwatched` follows KEEP.
 
 . "${0%/*}/../lib/action.sh"
@@ -21,9 +22,9 @@ is_saved() {
     [ -e "$backup/SHA256SUMS" ] && (cd "$backup" && sha256sum --check --strict --quiet SHA256SUMS)
 }
 
-# Rotate the on-demand backups, which have an `id`. For an upgrade's backup, print its checksums instead.
+# With `keep`, rotate the backups. For that of an upgrade or a repair, print its checksums instead.
 finish() {
-    if [ -n "$id" ]; then
+    if [ -n "$keep" ]; then
         delete_older_backups "$backup" "$keep"
         return 0
     fi
@@ -48,7 +49,7 @@ make_directory() {
     rm -rf "$partial"
     mkdir "$partial" || fail "cannot create $partial" "check whether its disk is full or read-only, then apply again"
     if [ -n "$id" ]; then
-        mark_on_demand "$partial"
+        mark_on_demand "$partial" "$keep"
     elif uses_uploads; then
         # `rollback` then asks for the downloads directory.
         : >"$partial/.uploads" || fail_to_write "$partial"
@@ -126,7 +127,7 @@ require_sound_member() {
 # It is always named etcdutl, so that the same commands restore every backup.
 save_snapshot() {
     local output etcdutl expected revision keys
-    if [ -n "$id" ]; then
+    if [ -n "$keep" ]; then
         require_sound_member
     fi
     require_backup_space
@@ -203,7 +204,7 @@ save_backup() {
         report_older_backups
     fi
     if { etcd_is_external && ! connect_to_external_etcd; } || ! save_snapshot; then
-        [ -z "$id" ] || fail "cannot take a snapshot of the external etcd: $why" \
+        [ -z "$keep" ] || fail "cannot take a snapshot of the external etcd: $why" \
             "see \`kubectl upgrade-cp explain guides/rollback/external-etcd\`, then apply again"
         rm -f "${partial:?}"/*
         report_not_saved "a snapshot of the external etcd: $why. Take one yourself"
@@ -221,6 +222,8 @@ check_argument RUN "${UPGRADE_CP_KEEP##*/keep-}" '[0-9a-f]{4,32}'
 id=${2-} keep=${3-}
 if [ "$#" -ge 2 ]; then
     check_argument ID "$id" '[0-9a-f]{8}'
+fi
+if [ "$#" -ge 3 ]; then
     check_argument KEEP "$keep" '[1-9][0-9]?|all'
     retry_with='run the command again'
 fi
@@ -234,7 +237,7 @@ if [ "${UPGRADE_CP_STAGE-}" = save ]; then
     save_backup
     exit 0
 fi
-if [ -n "$id" ] && [ -d "$backups" ]; then
+if [ -n "$keep" ] && [ -d "$backups" ]; then
     delete_interrupted_backups "$backups"
 fi
 if is_saved; then

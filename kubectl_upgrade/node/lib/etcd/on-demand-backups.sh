@@ -1,9 +1,9 @@
 # The retention of on-demand backups. Their directories have a file `.on-demand`, which contains `rotated` if later backups may
 # replace them. No other backup is deleted here. A node runs one action at a time, so none of them is being written or read.
 
-# mark_on_demand DIRECTORY
+# mark_on_demand DIRECTORY KEEP: KEEP is empty for a backup that stays until the operator deletes it.
 mark_on_demand() {
-    { echo rotated >"$1/.on-demand" && flush "$1/.on-demand" "$1"; } || fail_to_write "$1"
+    { echo "${2:+rotated}" >"$1/.on-demand" && flush "$1/.on-demand" "$1"; } || fail_to_write "$1"
 }
 
 # _rotated_backups PARENT: print the directories of the backups that may be replaced, the newest first. A backup that the operator
