@@ -93,7 +93,7 @@ runs:
   five_minors:
   - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:08:58Z', seconds: 1212, cluster: 988db0c5, beside: hops_oldest}
   forecast:
-  - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:12:06Z', seconds: 948, cluster: abf89458, beside: renewal}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:34:38Z', seconds: 723, cluster: abf89458, beside: repair}
   fuzz:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:35:30Z', seconds: 38}
   gate-mutation:
@@ -116,7 +116,7 @@ runs:
   ipvs_guide:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:07:30Z', seconds: 845, cluster: 2a9bcbe4}
   job:
-  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:41:13Z', seconds: 569, cluster: c5177ac6, beside: rpm}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:50:10Z', seconds: 489, cluster: c5177ac6, beside: lost_plan one_drain}
   journal:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:29:55Z', seconds: 467}
   jump-host:
@@ -137,7 +137,7 @@ runs:
   local_data:
   - {outcome: passed, code: 028ad204e1ba, commit: b2b53ef83890, finished: '2027-01-08T22:30:51Z', seconds: 537, cluster: 72d3f4b3, beside: released_runs}
   lost_plan:
-  - {outcome: passed, code: 23ee16897a40, commit: fb4af8cc5565, finished: '2027-01-05T13:58:18Z', seconds: 499, cluster: e9ac83b2, beside: one_node_script last_lines}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:42:33Z', seconds: 472, cluster: e9ac83b2, beside: repair job}
   lost_quorum:
   - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:20:52Z', seconds: 1668, cluster: 836dda81, beside: containerd_tarball repair_single breakages}
   machine-deployments:
@@ -161,7 +161,7 @@ runs:
   no_drain:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
   one_drain:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:35Z', seconds: 654, cluster: 20a6b22b, beside: stops}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:59:18Z', seconds: 1005, cluster: 20a6b22b, beside: job}
   one_node_script:
   - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:51:59Z', seconds: 645, cluster: 4cbd39a6, beside: rpm production_guide lost_plan}
   one_restart:
@@ -181,7 +181,7 @@ runs:
   prepare:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:18:26Z', seconds: 352, cluster: c5177ac6, beside: layouts try_pod}
   production_guide:
-  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:49:57Z', seconds: 471, cluster: abf89458, beside: one_node_script}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:22:34Z', seconds: 561, cluster: abf89458, beside: repair}
   races:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:19:43Z', seconds: 64}
   rare_actions:
@@ -197,6 +197,7 @@ runs:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
   repair:
   - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:56:50Z', seconds: 1455, cluster: 349de49c, beside: stops health_gate single_control_plane}
+  - {outcome: failed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:42:01Z', seconds: 3159, cluster: 349de49c, explanation: 'The product: backup-etcd refused the arguments of a repair''s backup, so four repairs stopped before they changed anything.', beside: workers production_guide forecast lost_plan}
   repair-matrix:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:09Z', seconds: 253}
   repair_large:
@@ -258,7 +259,7 @@ runs:
   waves:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:36:01Z', seconds: 31}
   workers:
-  - {outcome: passed, code: f99e14226222, commit: 7ff156a4daff, finished: '2027-01-05T05:23:30Z', seconds: 776, cluster: abf89458, beside: released_plans interrupted}
+  - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:13:11Z', seconds: 1427, cluster: abf89458, beside: repair}
   workloads:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:05Z', seconds: 470, cluster: e9ac83b2, beside: trial}
   world:
