@@ -56,6 +56,11 @@ carried:
   commit: b281652a8387
   because: 'Only the rules changed: they list the images of v1.38.0, and link to its source instead of its release candidate.'
   repeat: []
+- old: d555e62e8273
+  new: 53685a29af4d
+  commit: 3c7defcb52d7
+  because: The fix changes only backup-etcd with an ID and without KEEP, which it had refused. Only repairs call it that way.
+  repeat: []
 runs:
   air_gap:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
