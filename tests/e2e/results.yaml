@@ -84,7 +84,7 @@ runs:
   containerd:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:59:13Z', seconds: 451, cluster: 3ce8b207}
   containerd_recovery:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:25:56Z', seconds: 295, cluster: ac225ad0, beside: try_pod power_cut}
+  - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T11:55:23Z', seconds: 654, cluster: ac225ad0, beside: prepare}
   containerd_tarball:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:56:38Z', seconds: 557, cluster: d5314409, beside: rollback_partial lost_quorum}
   crash-matrix:
@@ -184,7 +184,7 @@ runs:
   preflight:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:15:26Z', seconds: 476, cluster: 69f0b2b0}
   prepare:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:18:26Z', seconds: 352, cluster: c5177ac6, beside: layouts try_pod}
+  - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T12:01:17Z', seconds: 1009, cluster: c5177ac6, beside: containerd_recovery}
   production_guide:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:22:34Z', seconds: 561, cluster: abf89458, beside: repair}
   races:
@@ -201,8 +201,8 @@ runs:
   renewal:
   - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
   repair:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:56:50Z', seconds: 1455, cluster: 349de49c, beside: stops health_gate single_control_plane}
   - {outcome: failed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:42:01Z', seconds: 3159, cluster: 349de49c, explanation: 'The product: backup-etcd refused the arguments of a repair''s backup, so four repairs stopped before they changed anything.', beside: workers production_guide forecast lost_plan}
+  - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T11:44:28Z', seconds: 2700, cluster: 349de49c}
   repair-matrix:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:09Z', seconds: 253}
   repair_large:
