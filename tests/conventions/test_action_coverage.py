@@ -21,8 +21,8 @@ SCENARIOS = {
     "try-restart": "test_broken_files.py::test_a_reboot_stops_for_a_damaged_key_but_not_for_rotated_certificates",
     "wait-api-server": "test_repair.py::test_one_broken_member",
 }
-# These name actions without running them, or only pass invalid arguments.
-_NOT_COUNTED = {"test_scripts.py", "test_payloads.py"}
+# These name actions without running them, or only test which arguments they accept.
+_NOT_COUNTED = {"test_scripts.py", "test_payloads.py", "test_repair_arguments.py"}
 
 
 def _named_in_node_tests():
