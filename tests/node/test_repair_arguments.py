@@ -1,4 +1,4 @@
-"""The real scripts accept the arguments with which repairs start them. Simulated repairs check no arguments."""
+"""The real scripts accept the arguments with which repairs start them. Simulated repairs run none of them."""
 
 import re
 
