@@ -67,7 +67,7 @@ runs:
   boot_webhook:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
   breakages:
-  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:25:43Z', seconds: 1083, cluster: b82c4e5a, beside: lost_quorum reviewed_upgrade}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:07:19Z', seconds: 1168, cluster: b82c4e5a, beside: rare_actions}
   broken_files:
   - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:23:07Z', seconds: 498, cluster: 86d06965}
   broken_network:
