@@ -190,7 +190,7 @@ runs:
   races:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:19:43Z', seconds: 64}
   rare_actions:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:42:09Z', seconds: 603, cluster: f3201314, beside: two_step}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:10:43Z', seconds: 1371, cluster: f3201314, beside: breakages rollback}
   refusals:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:18:29Z', seconds: 183, cluster: 69f0b2b0}
   regulated:
