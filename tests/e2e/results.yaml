@@ -164,7 +164,7 @@ runs:
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:53Z', seconds: 44, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
   - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:14:49Z', seconds: 552}
   no_drain:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:43:14Z', seconds: 583, cluster: '98769167', beside: rollback}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:23:22Z', seconds: 757, cluster: '98769167', beside: rollback}
   one_drain:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:59:18Z', seconds: 1005, cluster: 20a6b22b, beside: job}
   one_node_script:
