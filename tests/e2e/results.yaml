@@ -90,7 +90,7 @@ runs:
   crash-matrix:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T02:01:17Z', seconds: 1516}
   disk_budget:
-  - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:27:35Z', seconds: 251, cluster: 72d3f4b3}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:29:48Z', seconds: 385, cluster: 72d3f4b3, beside: rollback}
   dual_stack:
   - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:44:57Z', seconds: 563, cluster: a7804368}
   first_upgrade:
@@ -157,7 +157,7 @@ runs:
   matrix-uutils:
   - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:53:51Z', seconds: 1298, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:56:01Z', seconds: 262, cluster: 86d06965, beside: air_gap}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:36:11Z', seconds: 382, cluster: 86d06965, beside: rollback repair_large}
   moved_socket:
   - {outcome: passed, code: 3f0a703866ba, commit: ec5b8b3b0c01, finished: '2027-01-05T19:57:51Z', seconds: 382, cluster: 3343c87c}
   mutation:
@@ -206,7 +206,7 @@ runs:
   repair-matrix:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:09Z', seconds: 253}
   repair_large:
-  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:44Z', seconds: 593, cluster: 8d6fb3b9, beside: workloads plain_binaries rpm}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:36:12Z', seconds: 373, cluster: 8d6fb3b9, beside: minimum_memory trial_external_etcd}
   repair_single:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:23:37Z', seconds: 576, cluster: 72d3f4b3, beside: released_runs}
   results:
@@ -216,7 +216,7 @@ runs:
   rhel:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:53:25Z', seconds: 408, cluster: f9316da9}
   rollback:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-04T23:51:39Z', seconds: 1087, cluster: 349de49c, beside: no_drain air_gap}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:30:00Z', seconds: 1361, cluster: 349de49c, beside: rare_actions no_drain disk_budget minimum_memory}
   rollback_partial:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:53:03Z', seconds: 923, cluster: 836dda81, beside: slow_nodes containerd_tarball}
   rollback_single:
