@@ -178,7 +178,7 @@ runs:
   pinned_database:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
   plain_binaries:
-  - {outcome: passed, code: 23ee16897a40, commit: baed7e63d0e3, finished: '2027-01-05T13:31:08Z', seconds: 493, cluster: 861557c1, beside: repair_large}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:46:01Z', seconds: 355, cluster: 861557c1, beside: hardened}
   power_cut:
   - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:32:07Z', seconds: 572, cluster: f3201314, beside: containerd_recovery two_step}
   preflight:
@@ -242,7 +242,7 @@ runs:
   trial:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:07Z', seconds: 963, cluster: f3201314, beside: kept_settings workloads}
   trial_external_etcd:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:21:01Z', seconds: 155, cluster: e539f62c, beside: try_pod}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:40:04Z', seconds: 232, cluster: e539f62c, beside: repair_large hardened}
   trial_size:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:40:04Z', seconds: 673, cluster: 72d3f4b3}
   trial_third_node:
