@@ -105,7 +105,7 @@ runs:
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:22Z', seconds: 15, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
   - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:05:37Z', seconds: 62}
   hardened:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:12:34Z', seconds: 421, cluster: 349de49c, beside: layouts}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:48:00Z', seconds: 708, cluster: 349de49c, beside: trial_external_etcd plain_binaries power_cut}
   health_gate:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:47:56Z', seconds: 1327, cluster: 1c8dd30d, beside: hops_newest}
   hops_compiled:
