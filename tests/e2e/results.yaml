@@ -180,7 +180,7 @@ runs:
   plain_binaries:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:46:01Z', seconds: 355, cluster: 861557c1, beside: hardened}
   power_cut:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:32:07Z', seconds: 572, cluster: f3201314, beside: containerd_recovery two_step}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:58:56Z', seconds: 774, cluster: f3201314, beside: hardened reviewed_upgrade trial_third_node}
   preflight:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:15:26Z', seconds: 476, cluster: 69f0b2b0}
   prepare:
@@ -212,7 +212,7 @@ runs:
   results:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:06:47Z', seconds: 172}
   reviewed_upgrade:
-  - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:29:43Z', seconds: 531, cluster: 58a69071, beside: breakages broken_network}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:58:04Z', seconds: 604, cluster: 58a69071, beside: power_cut}
   rhel:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:53:25Z', seconds: 408, cluster: f9316da9}
   rollback:
