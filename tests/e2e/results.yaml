@@ -71,7 +71,7 @@ runs:
   broken_files:
   - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:23:07Z', seconds: 498, cluster: 86d06965}
   broken_network:
-  - {outcome: passed, code: f99e14226222, commit: 4eee64cd7d1e, finished: '2027-01-05T10:34:18Z', seconds: 515, cluster: '23847864', beside: reviewed_upgrade}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:07:51Z', seconds: 534, cluster: '23847864', beside: trial_third_node}
   busy:
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:20:07Z', seconds: 24, explanation: 'The test: its judge called a stop needless that kept a drain from leaving a database''s data behind. That database had come from a node outside the plan.'}
   - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:04:35Z', seconds: 15}
@@ -246,7 +246,7 @@ runs:
   trial_size:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:40:04Z', seconds: 673, cluster: 72d3f4b3}
   trial_third_node:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:58Z', seconds: 401, cluster: 836dda81, beside: one_restart disk_budget}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:09:35Z', seconds: 691, cluster: 836dda81, beside: power_cut broken_network rollback_single}
   try_pod:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:28:23Z', seconds: 508, cluster: e9ac83b2, beside: single_control_plane}
   two_step:
