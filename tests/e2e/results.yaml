@@ -220,7 +220,7 @@ runs:
   rollback_partial:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:53:03Z', seconds: 923, cluster: 836dda81, beside: slow_nodes containerd_tarball}
   rollback_single:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:14:05Z', seconds: 892, cluster: 272dabef, beside: two_step}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:24:47Z', seconds: 1014, cluster: 272dabef, beside: trial_third_node rollback_partial}
   rpm:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:58:15Z', seconds: 618, cluster: e7ee4191, beside: hops_newest interrupted}
   shell-mutation:
