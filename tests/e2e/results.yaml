@@ -218,7 +218,7 @@ runs:
   rollback:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:30:00Z', seconds: 1361, cluster: 349de49c, beside: rare_actions no_drain disk_budget minimum_memory}
   rollback_partial:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:53:03Z', seconds: 923, cluster: 836dda81, beside: slow_nodes containerd_tarball}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:25:36Z', seconds: 961, cluster: 836dda81, beside: rollback_single moved_socket}
   rollback_single:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:24:47Z', seconds: 1014, cluster: 272dabef, beside: trial_third_node rollback_partial}
   rpm:
