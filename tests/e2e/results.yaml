@@ -86,7 +86,7 @@ runs:
   containerd_recovery:
   - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T11:55:23Z', seconds: 654, cluster: ac225ad0, beside: prepare}
   containerd_tarball:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:56:38Z', seconds: 557, cluster: d5314409, beside: rollback_partial lost_quorum}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:35:10Z', seconds: 574, cluster: d5314409, beside: moved_socket}
   crash-matrix:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T02:01:17Z', seconds: 1516}
   disk_budget:
@@ -159,7 +159,7 @@ runs:
   minimum_memory:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:36:11Z', seconds: 382, cluster: 86d06965, beside: rollback repair_large}
   moved_socket:
-  - {outcome: passed, code: 3f0a703866ba, commit: ec5b8b3b0c01, finished: '2027-01-05T19:57:51Z', seconds: 382, cluster: 3343c87c}
+  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:39:58Z', seconds: 911, cluster: 3343c87c, beside: rollback_partial containerd_tarball}
   mutation:
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:34:53Z', seconds: 44, explanation: 'The test: it started pytest twice in one process, which fails with the plugin of hypothesis.'}
   - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:14:49Z', seconds: 552}
