@@ -182,7 +182,7 @@ runs:
   power_cut:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:58:56Z', seconds: 774, cluster: f3201314, beside: hardened reviewed_upgrade trial_third_node}
   preflight:
-  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:15:26Z', seconds: 476, cluster: 69f0b2b0}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:28:20Z', seconds: 195, cluster: 69f0b2b0}
   prepare:
   - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T12:01:17Z', seconds: 1009, cluster: c5177ac6, beside: containerd_recovery}
   production_guide:
@@ -192,7 +192,7 @@ runs:
   rare_actions:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:10:43Z', seconds: 1371, cluster: f3201314, beside: breakages rollback}
   refusals:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:18:29Z', seconds: 183, cluster: 69f0b2b0}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:31:36Z', seconds: 196, cluster: 69f0b2b0}
   regulated:
   - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
   - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
@@ -268,4 +268,4 @@ runs:
   workloads:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:05Z', seconds: 470, cluster: e9ac83b2, beside: trial}
   world:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:21:08Z', seconds: 159, cluster: 69f0b2b0}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:25:06Z', seconds: 179, cluster: 69f0b2b0}
