@@ -125,7 +125,7 @@ runs:
   journal:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:29:55Z', seconds: 467}
   jump-host:
-  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:36:32Z', seconds: 19}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:37:21Z', seconds: 345}
   kept_settings:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:35:14Z', seconds: 696, cluster: 1a4c1b2a, beside: released_runs trial}
   killed_action:
@@ -153,7 +153,7 @@ runs:
   - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, explanation: 'The tests: the system has a containerd that does not run, and the tests expected none. The product rightly stopped, but its error blamed a missing image; both are fixed. The run was interrupted at 81 percent.', skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
   - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:23:25Z', seconds: 706, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
-  - {outcome: passed, code: 23ee16897a40, commit: d8aa4b0a2e8c, finished: '2027-01-05T10:41:51Z', seconds: 138}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:39:41Z', seconds: 140}
   matrix-uutils:
   - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:53:51Z', seconds: 1298, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
