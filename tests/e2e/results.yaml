@@ -230,7 +230,7 @@ runs:
   slow_nodes:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:47:21Z', seconds: 1573, cluster: 5954c54d, beside: boot_webhook rollback_partial}
   stalled_disk:
-  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:28:51Z', seconds: 155, cluster: 77a7142a}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:43:02Z', seconds: 201, cluster: 77a7142a}
   stock_machine:
   - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:21:33Z', seconds: 1918, cluster: 8320eb47}
   stopped-lives:
