@@ -224,7 +224,7 @@ runs:
   rpm:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:58:15Z', seconds: 618, cluster: e7ee4191, beside: hops_newest interrupted}
   shell-mutation:
-  - {outcome: passed, code: f99e14226222, commit: dcce9fd8d5ab, finished: '2027-01-05T06:41:33Z', seconds: 597}
+  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T17:02:13Z', seconds: 1151}
   single_control_plane:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:32:39Z', seconds: 2062, cluster: c5177ac6, beside: interrupted try_pod repair}
   slow_nodes:
