@@ -144,7 +144,7 @@ runs:
   lost_plan:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:42:33Z', seconds: 472, cluster: e9ac83b2, beside: repair job}
   lost_quorum:
-  - {outcome: passed, code: f99e14226222, commit: 166a471f4aef, finished: '2027-01-05T10:20:52Z', seconds: 1668, cluster: 836dda81, beside: containerd_tarball repair_single breakages}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:22:54Z', seconds: 1241, cluster: 836dda81, beside: one_restart}
   machine-deployments:
   - {outcome: passed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:23:57Z', seconds: 660}
   matrix-bash-gawk:
@@ -170,7 +170,7 @@ runs:
   one_node_script:
   - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:51:59Z', seconds: 645, cluster: 4cbd39a6, beside: rpm production_guide lost_plan}
   one_restart:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:10:40Z', seconds: 1086, cluster: c5177ac6, beside: trial trial_third_node}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:24:43Z', seconds: 1348, cluster: c5177ac6, beside: lost_quorum renewal}
   outages:
   - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:36:51Z', seconds: 374, cluster: 3ebca389}
   packaging:
