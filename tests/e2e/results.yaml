@@ -199,7 +199,7 @@ runs:
   released_runs:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:27:04Z', seconds: 784, cluster: c5177ac6, beside: repair_single kept_settings}
   renewal:
-  - {outcome: passed, code: 23ee16897a40, commit: 4559bf61a887, finished: '2027-01-05T13:21:51Z', seconds: 1534, cluster: e7d503f9, beside: forecast workloads}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:40:16Z', seconds: 1041, cluster: e7d503f9, beside: one_restart stops}
   repair:
   - {outcome: failed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:42:01Z', seconds: 3159, cluster: 349de49c, explanation: 'The product: backup-etcd refused the arguments of a repair''s backup, so four repairs stopped before they changed anything.', beside: workers production_guide forecast lost_plan}
   - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T11:44:28Z', seconds: 2700, cluster: 349de49c}
