@@ -236,7 +236,7 @@ runs:
   stopped-lives:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:22:09Z', seconds: 107}
   stops:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:32:53Z', seconds: 1127, cluster: 72d3f4b3, beside: two_step one_drain repair}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:49:39Z', seconds: 1494, cluster: 72d3f4b3, beside: renewal air_gap}
   three_minors:
   - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:15:00Z', seconds: 1270, cluster: 049f99ec, beside: hops_newest}
   trial:
