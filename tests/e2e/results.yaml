@@ -63,7 +63,7 @@ carried:
   repeat: []
 runs:
   air_gap:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:05:34Z', seconds: 1340, cluster: 8989b724, beside: rollback minimum_memory layouts}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:19:15Z', seconds: 2339, cluster: 8989b724, beside: stops two_step}
   boot_webhook:
   - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
   breakages:
