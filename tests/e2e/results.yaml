@@ -250,7 +250,7 @@ runs:
   try_pod:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:28:23Z', seconds: 508, cluster: e9ac83b2, beside: single_control_plane}
   two_step:
-  - {outcome: passed, code: f99e14226222, commit: 313cb164254f, finished: '2027-01-05T04:21:41Z', seconds: 1348, cluster: 836dda81, beside: rollback_single stops}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:34:33Z', seconds: 2692, cluster: 836dda81, beside: air_gap layouts}
   typical:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:46:38Z', seconds: 1243, cluster: 68142df9}
   upgrade:
