@@ -65,7 +65,7 @@ runs:
   air_gap:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:19:15Z', seconds: 2339, cluster: 8989b724, beside: stops two_step}
   boot_webhook:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:37:39Z', seconds: 990, cluster: ca1e05eb, beside: slow_nodes}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:53:09Z', seconds: 1115, cluster: ca1e05eb, beside: layouts}
   breakages:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:07:19Z', seconds: 1168, cluster: b82c4e5a, beside: rare_actions}
   broken_files:
@@ -135,7 +135,7 @@ runs:
   last_lines:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:38:26Z', seconds: 346, cluster: e9ac83b2, beside: repair}
   layouts:
-  - {outcome: passed, code: f99e14226222, commit: 4763c7a76925, finished: '2027-01-05T00:15:51Z', seconds: 1190, cluster: 18c4c2f6, beside: air_gap hardened prepare, skipped: 1 (kube-dns exists)}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:56:32Z', seconds: 2236, cluster: 18c4c2f6, beside: two_step boot_webhook, skipped: 1 (kube-dns exists)}
   lives:
   - {outcome: failed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:18:39Z', seconds: 372, explanation: 'The test: it compared which nodes had installed kubeadm ahead of their turn when a run stopped, which a fault on one of them changes.'}
   - {outcome: passed, code: d555e62e8273, commit: 571b00235148, finished: '2027-01-09T02:04:20Z', seconds: 182}
