@@ -168,7 +168,7 @@ runs:
   one_drain:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:59:18Z', seconds: 1005, cluster: 20a6b22b, beside: job}
   one_node_script:
-  - {outcome: passed, code: 23ee16897a40, commit: 07012b76cc31, finished: '2027-01-05T13:51:59Z', seconds: 645, cluster: 4cbd39a6, beside: rpm production_guide lost_plan}
+  - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T19:05:26Z', seconds: 534, cluster: 4cbd39a6}
   one_restart:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:24:43Z', seconds: 1348, cluster: c5177ac6, beside: lost_quorum renewal}
   outages:
