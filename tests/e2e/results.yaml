@@ -254,7 +254,7 @@ runs:
   typical:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:46:38Z', seconds: 1243, cluster: 68142df9}
   upgrade:
-  - {outcome: passed, code: f99e14226222, commit: f8c23414fd04, finished: '2027-01-05T06:59:01Z', seconds: 812, cluster: 6b83e617}
+  - {outcome: passed, code: 53685a29af4d, commit: 07172a46500d, finished: '2027-01-09T21:33:34Z', seconds: 2648, cluster: 6b83e617}
   virtual_ip:
   - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:51:43Z', seconds: 699, cluster: 956d8055}
   virtual_ip_static_pod:
