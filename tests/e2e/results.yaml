@@ -252,7 +252,7 @@ runs:
   two_step:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:34:33Z', seconds: 2692, cluster: 836dda81, beside: air_gap layouts}
   typical:
-  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:46:38Z', seconds: 1243, cluster: 68142df9}
+  - {outcome: passed, code: 53685a29af4d, commit: 6fde0397ab02, finished: '2027-01-09T22:18:40Z', seconds: 2704, cluster: 68142df9}
   upgrade:
   - {outcome: passed, code: 53685a29af4d, commit: 07172a46500d, finished: '2027-01-09T21:33:34Z', seconds: 2648, cluster: 6b83e617}
   virtual_ip:
