@@ -214,7 +214,7 @@ runs:
   reviewed_upgrade:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:58:04Z', seconds: 604, cluster: 58a69071, beside: power_cut}
   rhel:
-  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:53:25Z', seconds: 408, cluster: f9316da9}
+  - {outcome: passed, code: 53685a29af4d, commit: 0971049325e1, finished: '2027-01-09T22:29:15Z', seconds: 632, cluster: f9316da9}
   rollback:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:30:00Z', seconds: 1361, cluster: 349de49c, beside: rare_actions no_drain disk_budget minimum_memory}
   rollback_partial:
