@@ -194,8 +194,7 @@ runs:
   refusals:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:31:36Z', seconds: 196, cluster: 69f0b2b0}
   regulated:
-  - {outcome: failed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:46:22Z', seconds: 451, cluster: 72d3f4b3, explanation: 'The test: it expected the refusal of a mirror pod to be named for each node, but a run names it once for each static pod.'}
-  - {outcome: passed, code: f99e14226222, commit: 0c5a0229706b, finished: '2027-01-04T22:55:38Z', seconds: 533, cluster: 72d3f4b3}
+  - {outcome: passed, code: 53685a29af4d, commit: 0ed38b87922c, finished: '2027-01-09T22:41:58Z', seconds: 761, cluster: 72d3f4b3}
   released_runs:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:27:04Z', seconds: 784, cluster: c5177ac6, beside: repair_single kept_settings}
   renewal:
