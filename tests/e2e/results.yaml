@@ -117,7 +117,7 @@ runs:
   interrupted:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:19:55Z', seconds: 1738, cluster: 349de49c, beside: rpm single_control_plane}
   ipv6:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:35:09Z', seconds: 344, cluster: 1b62f4d5}
+  - {outcome: passed, code: 53685a29af4d, commit: a78f92fbaa14, finished: '2027-01-09T22:52:50Z', seconds: 650, cluster: 1b62f4d5}
   ipvs_guide:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:07:30Z', seconds: 845, cluster: 2a9bcbe4}
   job:
