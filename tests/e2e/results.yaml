@@ -176,7 +176,7 @@ runs:
   packaging:
   - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:35:34Z', seconds: 281}
   pinned_database:
-  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:26:17Z', seconds: 219, cluster: 734024f4}
+  - {outcome: passed, code: 53685a29af4d, commit: 3cd468189b07, finished: '2027-01-09T22:58:43Z', seconds: 351, cluster: 734024f4}
   plain_binaries:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:46:01Z', seconds: 355, cluster: 861557c1, beside: hardened}
   power_cut:
