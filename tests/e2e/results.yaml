@@ -146,7 +146,7 @@ runs:
   lost_quorum:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:22:54Z', seconds: 1241, cluster: 836dda81, beside: one_restart}
   machine-deployments:
-  - {outcome: passed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:23:57Z', seconds: 660}
+  - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T01:33:29Z', seconds: 711}
   matrix-bash-gawk:
   - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:32:13Z', seconds: 1400}
   matrix-debian-13:
