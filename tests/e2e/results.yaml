@@ -82,7 +82,7 @@ runs:
   connection_hold:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:25:55Z', seconds: 1023, cluster: b82c4e5a}
   containerd:
-  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:59:13Z', seconds: 451, cluster: 3ce8b207}
+  - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T01:44:41Z', seconds: 673, cluster: 3ce8b207}
   containerd_recovery:
   - {outcome: passed, code: 53685a29af4d, commit: 58bc8d6abfe6, finished: '2027-01-09T11:55:23Z', seconds: 654, cluster: ac225ad0, beside: prepare}
   containerd_tarball:
