@@ -78,7 +78,7 @@ runs:
   chaos:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:12:27Z', seconds: 340}
   cilium:
-  - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T15:57:59Z', seconds: 1283, cluster: 1d30bab1}
+  - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:19:28Z', seconds: 2087, cluster: 1d30bab1}
   connection_hold:
   - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:25:55Z', seconds: 1023, cluster: b82c4e5a}
   containerd:
