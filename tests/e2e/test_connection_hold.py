@@ -37,6 +37,7 @@ SCENARIO = {
 }
 
 WEBHOOK_SECONDS = 1.5
+RESUME_UNIT = "resume-upgrade-cp-replacement.service"
 
 
 @pytest.fixture(scope="module")
@@ -207,13 +208,33 @@ def test_the_next_run_cleans_up_after_a_killed_action(lab, operator):
         apply(operator, plan)
 
 
-def test_the_rules_of_a_killed_action_expire_and_abort_removes_them(lab, operator):
+def await_api(lab):
+    until("the API", 90, lambda: "" if lab.api.ask("GET", "/readyz")[0] == 200 else "it is not ready")
+    show(f"the API answers at {lab.run('cp1', 'date -u +%T').out}")
+
+
+def await_end_of_resume_unit(lab):
+    until(RESUME_UNIT, 90, lambda: lab.run("cp1", f"find /etc/systemd/system -name {RESUME_UNIT}").out)
+
+
+def test_systemd_removes_the_rules_of_a_killed_action(lab, operator):
     with firewall_unchanged(lab):
         kill_during_the_hold(lab, operator, planned(operator), "systemctl is-active kubelet")
-        until("the API", 90, lambda: "" if lab.api.ask("GET", "/readyz")[0] == 200 else "it is not ready")
+        await_end_of_resume_unit(lab)
+        await_api(lab)
+    operator.run("abort", "--yes")
+
+
+def test_the_rules_of_a_killed_action_expire_and_abort_removes_them(lab, operator):
+    """The unit that would remove them is paused, as if it were still waiting for a component."""
+    with firewall_unchanged(lab):
+        pause_unit = f"systemctl kill --signal STOP {RESUME_UNIT}"
+        kill_during_the_hold(lab, operator, planned(operator), f"systemctl is-active kubelet && {pause_unit}")
+        await_api(lab)
         assert "elements" not in lab.run("cp1", NFT_HOLD).out
-        show(f"the API answers at {lab.run('cp1', 'date -u +%T').out}")
         operator.run("abort", "--yes")
+    lab.run("cp1", f"systemctl kill --signal CONT {RESUME_UNIT}")
+    await_end_of_resume_unit(lab)
 
 
 def test_clients_wait_for_the_revert_of_an_api_server_that_does_not_start(lab, operator):
