@@ -151,8 +151,7 @@ runs:
   matrix-bash-gawk:
   - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:32:13Z', seconds: 1400}
   matrix-debian-13:
-  - {outcome: failed, code: 23ee16897a40, commit: b54a6924254e, finished: '2027-01-05T16:48:25Z', seconds: 1468, explanation: 'The tests: the system has a containerd that does not run, and the tests expected none. The product rightly stopped, but its error blamed a missing image; both are fixed. The run was interrupted at 81 percent.', skipped: 18 (this system lacks iptables or nft); 7 (got empty parameter set for (node)); 1 (needs rpmbuild)}
-  - {outcome: passed, code: 971ab76aa00b, commit: 351b6e150711, finished: '2027-01-05T17:23:25Z', seconds: 706, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
+  - {outcome: passed, code: 53685a29af4d, commit: a96e609350fc, finished: '2027-01-10T03:11:59Z', seconds: 1179, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:39:41Z', seconds: 140}
   matrix-uutils:
