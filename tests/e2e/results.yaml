@@ -80,8 +80,8 @@ runs:
   cilium:
   - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:19:28Z', seconds: 2087, cluster: 1d30bab1}
   connection_hold:
-  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T08:25:55Z', seconds: 1023, cluster: b82c4e5a}
   - {outcome: failed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:52:18Z', seconds: 828, cluster: b82c4e5a}
+  - {outcome: passed, code: 53685a29af4d, commit: 016fbfda1551, finished: '2027-01-10T03:32:25Z', seconds: 1178, cluster: b82c4e5a}
   containerd:
   - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T01:44:41Z', seconds: 673, cluster: 3ce8b207}
   containerd_recovery:
