@@ -80,7 +80,7 @@ runs:
   cilium:
   - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:19:28Z', seconds: 2087, cluster: 1d30bab1}
   connection_hold:
-  - {outcome: failed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:52:18Z', seconds: 828, cluster: b82c4e5a}
+  - {outcome: failed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:52:18Z', seconds: 828, cluster: b82c4e5a, explanation: 'The test expected the expired rules of a killed action to stay until abort, but systemd removes them once the components are ready. Both ways of removal now have a test.'}
   - {outcome: passed, code: 53685a29af4d, commit: 016fbfda1551, finished: '2027-01-10T03:32:25Z', seconds: 1178, cluster: b82c4e5a}
   containerd:
   - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T01:44:41Z', seconds: 673, cluster: 3ce8b207}
