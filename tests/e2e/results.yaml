@@ -255,7 +255,7 @@ runs:
   upgrade:
   - {outcome: passed, code: 53685a29af4d, commit: 07172a46500d, finished: '2027-01-09T21:33:34Z', seconds: 2648, cluster: 6b83e617}
   virtual_ip:
-  - {outcome: passed, code: f99e14226222, commit: 70af05b22873, finished: '2027-01-05T03:51:43Z', seconds: 699, cluster: 956d8055}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T05:28:44Z', seconds: 1334, cluster: 956d8055}
   virtual_ip_static_pod:
   - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:29:25Z', seconds: 898, cluster: 956d8055}
   virtual_machine:
