@@ -257,7 +257,7 @@ runs:
   virtual_ip:
   - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T05:28:44Z', seconds: 1334, cluster: 956d8055}
   virtual_ip_static_pod:
-  - {outcome: passed, code: f99e14226222, commit: c53095d4338b, finished: '2027-01-04T22:29:25Z', seconds: 898, cluster: 956d8055}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T05:44:46Z', seconds: 963, cluster: 956d8055}
   virtual_machine:
   - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:36:37Z', seconds: 904, cluster: 1211eb6c}
   waves:
