@@ -231,7 +231,7 @@ runs:
   stalled_disk:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:43:02Z', seconds: 201, cluster: 77a7142a}
   stock_machine:
-  - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:21:33Z', seconds: 1918, cluster: 8320eb47}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T06:12:04Z', seconds: 1638, cluster: 8320eb47}
   stopped-lives:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:22:09Z', seconds: 107}
   stops:
