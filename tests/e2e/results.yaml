@@ -259,7 +259,7 @@ runs:
   virtual_ip_static_pod:
   - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T05:44:46Z', seconds: 963, cluster: 956d8055}
   virtual_machine:
-  - {outcome: passed, code: 23ee16897a40, commit: ce58dc3431b8, finished: '2027-01-05T15:36:37Z', seconds: 904, cluster: 1211eb6c}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T06:26:08Z', seconds: 844, cluster: 1211eb6c}
   waves:
   - {outcome: passed, code: d555e62e8273, commit: dabf5be6e345, finished: '2027-01-09T01:36:01Z', seconds: 31}
   workers:
