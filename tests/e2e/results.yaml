@@ -120,7 +120,7 @@ runs:
   ipv6:
   - {outcome: passed, code: 53685a29af4d, commit: a78f92fbaa14, finished: '2027-01-09T22:52:50Z', seconds: 650, cluster: 1b62f4d5}
   ipvs_guide:
-  - {outcome: passed, code: f99e14226222, commit: 4469667f51f6, finished: '2027-01-05T09:07:30Z', seconds: 845, cluster: 2a9bcbe4}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T06:39:49Z', seconds: 821, cluster: 2a9bcbe4}
   job:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:50:10Z', seconds: 489, cluster: c5177ac6, beside: lost_plan one_drain}
   journal:
