@@ -132,7 +132,7 @@ runs:
   killed_action:
   - {outcome: passed, code: d555e62e8273, commit: 4e0720279e79, finished: '2027-01-09T02:30:37Z', seconds: 450, cluster: 86d06965}
   lab:
-  - {outcome: passed, code: 23ee16897a40, commit: 0cb77977b3f9, finished: '2027-01-05T16:12:57Z', seconds: 898, cluster: 2b0c557c}
+  - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T06:46:59Z', seconds: 429, cluster: 2b0c557c}
   last_lines:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:38:26Z', seconds: 346, cluster: e9ac83b2, beside: repair}
   layouts:
