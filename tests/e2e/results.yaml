@@ -97,7 +97,7 @@ runs:
   first_upgrade:
   - {outcome: passed, code: d555e62e8273, commit: 39258f5b958e, finished: '2027-01-08T22:53:18Z', seconds: 501, cluster: 72d3f4b3}
   five_minors:
-  - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:08:58Z', seconds: 1212, cluster: 988db0c5, beside: hops_oldest}
+  - {outcome: passed, code: 53685a29af4d, commit: 1e7bc8bf19c1, finished: '2027-01-10T07:07:43Z', seconds: 1235, cluster: 988db0c5, beside: hops_oldest}
   forecast:
   - {outcome: passed, code: d555e62e8273, commit: 2bda6ba18179, finished: '2027-01-09T10:34:38Z', seconds: 723, cluster: abf89458, beside: repair}
   fuzz:
@@ -114,7 +114,7 @@ runs:
   hops_newest:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:50:57Z', seconds: 1508, cluster: 684e8f49, beside: health_gate rpm}
   hops_oldest:
-  - {outcome: passed, code: 23ee16897a40, commit: c8f84bc2d84a, finished: '2027-01-05T17:11:21Z', seconds: 1356, cluster: ccee734c, beside: five_minors}
+  - {outcome: passed, code: 53685a29af4d, commit: 1e7bc8bf19c1, finished: '2027-01-10T07:08:37Z', seconds: 1290, cluster: ccee734c, beside: five_minors}
   interrupted:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:19:55Z', seconds: 1738, cluster: 349de49c, beside: rpm single_control_plane}
   ipv6:
