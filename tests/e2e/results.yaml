@@ -227,7 +227,7 @@ runs:
   single_control_plane:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:32:39Z', seconds: 2062, cluster: c5177ac6, beside: interrupted try_pod repair}
   slow_nodes:
-  - {outcome: passed, code: f99e14226222, commit: 6cb4a41903e6, finished: '2027-01-05T09:47:21Z', seconds: 1573, cluster: 5954c54d, beside: boot_webhook rollback_partial}
+  - {outcome: passed, code: 53685a29af4d, commit: f775b07afe01, finished: '2027-01-10T08:45:42Z', seconds: 2512, cluster: 5954c54d, beside: hops_compiled}
   stalled_disk:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:43:02Z', seconds: 201, cluster: 77a7142a}
   stock_machine:
