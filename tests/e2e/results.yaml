@@ -110,7 +110,7 @@ runs:
   health_gate:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:47:56Z', seconds: 1327, cluster: 1c8dd30d, beside: hops_newest}
   hops_compiled:
-  - {outcome: passed, code: 3f0a703866ba, commit: bcd200192997, finished: '2027-01-05T19:51:28Z', seconds: 2188, cluster: 122cb486, beside: hops_newest}
+  - {outcome: passed, code: 53685a29af4d, commit: f775b07afe01, finished: '2027-01-10T09:16:27Z', seconds: 4358, cluster: 122cb486, beside: slow_nodes three_minors}
   hops_newest:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T06:50:57Z', seconds: 1508, cluster: 684e8f49, beside: health_gate rpm}
   hops_oldest:
@@ -237,7 +237,7 @@ runs:
   stops:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T17:49:39Z', seconds: 1494, cluster: 72d3f4b3, beside: renewal air_gap}
   three_minors:
-  - {outcome: passed, code: 3f0a703866ba, commit: 66457a031090, finished: '2027-01-05T19:15:00Z', seconds: 1270, cluster: 049f99ec, beside: hops_newest}
+  - {outcome: passed, code: 53685a29af4d, commit: f775b07afe01, finished: '2027-01-10T09:14:35Z', seconds: 1731, cluster: 049f99ec, beside: hops_compiled}
   trial:
   - {outcome: passed, code: d555e62e8273, commit: 6e0f02fe000a, finished: '2027-01-09T03:43:07Z', seconds: 963, cluster: f3201314, beside: kept_settings workloads}
   trial_external_etcd:
