@@ -149,7 +149,7 @@ runs:
   machine-deployments:
   - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T01:33:29Z', seconds: 711}
   matrix-bash-gawk:
-  - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:32:13Z', seconds: 1400}
+  - {outcome: passed, code: 53685a29af4d, commit: dbbf5afece0e, finished: '2027-01-10T09:48:22Z', seconds: 1914}
   matrix-debian-13:
   - {outcome: passed, code: 53685a29af4d, commit: a96e609350fc, finished: '2027-01-10T03:11:59Z', seconds: 1179, skipped: 18 (this system lacks iptables or nft); 8 (got empty parameter set for (node)); 1 (needs rpmbuild); 1 (this system has no sshd)}
   matrix-dnf5:
