@@ -155,7 +155,7 @@ runs:
   matrix-dnf5:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:39:41Z', seconds: 140}
   matrix-uutils:
-  - {outcome: passed, code: 3f0a703866ba, commit: 66d5ce6704ea, finished: '2027-01-05T18:53:51Z', seconds: 1298, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
+  - {outcome: passed, code: 53685a29af4d, commit: 4ec26031fd53, finished: '2027-01-10T10:21:59Z', seconds: 2016, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:36:11Z', seconds: 382, cluster: 86d06965, beside: rollback repair_large}
   moved_socket:
