@@ -54,6 +54,7 @@ _READ_ONLY = {
     "modprobe": "--dry-run",
     "nft": rf"{_VERSION}|(-\S+ )*(list|--check|-c)\b",
     "pkill": r"-KILL -P \d+$",  # a trial's own processes
+    "renice": r"--priority -20 --pid \d+$",  # the processes that watch a trial
     "rpm": "-q|--(query|verify|eval)",
     "rpm2cpio": "",
     "runc": _VERSION,

@@ -1,6 +1,7 @@
 """The node kills a trial, a forecast or a backup that hurts it. Real ones are in tests/e2e/test_trial_size.py."""
 
 import json
+import os
 
 import pytest
 
@@ -41,15 +42,17 @@ def node(bare):
     return bare
 
 
-def watched(node, work, limits="1000 200", keep=KEEP):
+def watched(node, work, limits="1000 200", keep=KEEP, launcher=""):
     """Run the work under the watch, which must leave no process of it, and no file."""
     node.write("/job", f"{STUBBORN}\n{work}\n")
-    done = node.run(
+    node.write(
+        "/action",
         f"""UPGRADE_CP_KEEP={keep}; lib=/srv/lib; . $lib/action.sh; include watch
         run_watched {limits} /stop sh /job >/output 2>&1; code=$?
         pkill -fx 'sleep 60' # unlike curl, its stand-in has no timeout
-        cat /output; echo "$memory_shortage"; exit $code"""
+        cat /output; echo "$memory_shortage"; exit $code""",
     )
+    done = node.run(f"{launcher} /bin/sh /action")
     assert node.run("pgrep -fx 'sleep 77'; ls /run | grep upgrade-cp").text == ""
     return done
 
@@ -83,6 +86,15 @@ def test_work_without_memory_limits_continues(node):
 def test_work_is_killed_when_the_api_server_stops_responding(node, fault):
     done = watched(node, f"{fault}; sleep 60")
     assert (done.code, done.text[:7]) == (79, "Ended: ")
+
+
+def test_work_that_takes_all_cpu_time_is_not_mistaken_for_a_silent_api_server(node):
+    """Like the real curl, this one needs CPU time. The low priority spares the other tests."""
+    node.write("/api", "for _ in $(seq 300); do /bin/true; done; printf ok")
+    cpu = min(os.sched_getaffinity(0))
+    busy = "for _ in $(seq 100); do sh -c 'until [ -e /go ]; do sleep 1; done; while :; do :; done' & done"
+    done = watched(node, f"{busy}; touch /go; sleep 9", launcher=f"nice -n 19 taskset --cpu-list {cpu}")
+    assert (done.code, "Ended: " in done.text) == (0, False)
 
 
 def test_the_limit_is_longer_for_an_api_server_that_was_slow_before(node):

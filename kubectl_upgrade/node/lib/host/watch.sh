@@ -120,8 +120,16 @@ _least_slowness() {
     echo "$least"
 }
 
+# Give the calling subshell and its later children the highest CPU priority. They share their unit's CPU time with the work's many
+# threads, and on a busy node their own wait for a CPU would pass for a silent API server. $$ would be the action's shell.
+_raise_priority() {
+    # shellcheck disable=SC2016 # the inner shell expands it
+    /bin/sh -c 'renice --priority -20 --pid "$PPID"' >/dev/null 2>&1
+}
+
 # Print a line for each response. On a thrashing node this loop may hang, which the watchdog treats like a silent API server.
 _probe_api() {
+    _raise_priority
     while kill -0 "$work"; do
         if _api_responds "$((silence_limit / 100))"; then
             echo
@@ -145,6 +153,7 @@ _relay_stop() {
 # _run_watchdog ARGUMENT…: run watchdog with these arguments, in a shell that was copied to memory. Where a security policy
 # forbids the copies, it runs from the disk.
 _run_watchdog() {
+    _raise_priority
     # shellcheck disable=SC2016 # the inner shells expand these variables
     WATCHDOG='. "$0" && watchdog "$@"' unshare --mount --propagation slave \
         /bin/sh -c '. "$0" && keep_in_memory "$2/memory" && exec /bin/sh -c "$WATCHDOG" "$0" "$@"' "$lib/watchdog.sh" "$@" 2>/dev/null ||
