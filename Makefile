@@ -70,8 +70,8 @@ docs: dev  ## Regenerate the reference pages in docs/ from the code
 examples: dev  ## Regenerate the example plans in plans/
 	$(BIN)/pytest -q --update-golden tests/planner/test_examples.py tests/repair/test_commands.py
 
-golden: dev  ## Update the golden files, as root also those of test-root; TESTS="FILE..." updates only some
-	$(if $(TESTS),$(BIN)/pytest,$(PYTEST)) -q --update-golden -m "not ci_cluster and not before_release$$([ "$$(id -u)" = 0 ] || echo ' and not root')" $(TESTS)
+golden: dev  ## Update the golden files, as root also those of tests that need root; TESTS="FILE..." updates only some
+	$(if $(TESTS),$(BIN)/pytest,$(PYTEST)) -q --update-golden --ignore tests/e2e -m "$$([ "$$(id -u)" = 0 ] || echo 'not root')" $(TESTS)
 
 site: dev  ## Build the documentation site in site/; fails on a broken link
 	@tools/venv.sh docs

@@ -10,6 +10,9 @@ machine-deployments:
 jump-host:
   proves: Fifty nodes are reached through a jump host that has sshd's default limits, and 25 threads start ssh 2,000 times.
   command: python -m pytest -vv -m before_release tests/world
+slow-scripts:
+  proves: The scripts for nodes pass the tests that are too slow for CI, which have rarer faults and further versions of etcd.
+  command: python -m pytest -n auto --dist worksteal -m before_release tests/node
 
 matrix-debian-13:
   proves: The scripts for nodes work on Debian 13. Most tests of held connections, and the test of ssh passwords, are skipped there.

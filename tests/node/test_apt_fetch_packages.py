@@ -267,6 +267,7 @@ def test_without_a_kept_package_there_is_no_rollback(broken: Machine) -> None:
     assert broken.version("kubelet") == "installed 1.35.4-1.1"
 
 
+@pytest.mark.before_release
 def test_a_rollback_to_a_kubelet_that_does_not_stay_up_is_reported(broken: Machine) -> None:
     with healthz(broken, "syncloop is late"):
         done = broken.act("restart-kubelet", "v1.35.4", "apt")

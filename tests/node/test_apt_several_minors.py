@@ -30,6 +30,7 @@ LAYOUTS = {
 }
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_a_node_is_upgraded_and_rolled_back(machine: Machine, layout: str) -> None:
     before, after = LAYOUTS[layout]

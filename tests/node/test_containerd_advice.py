@@ -90,6 +90,7 @@ def assert_pulls(node, sources, *versions):
         assert {image: pull(node, image) for image in sources} == sources, version
 
 
+@pytest.mark.before_release
 def test_hosts_files_replace_tls_settings_and_mirrors(node):
     settings = (
         mirror("docker.io", "http://mirror.example:1", "https://mirror.example/v2/hub")
@@ -150,6 +151,7 @@ def test_hosts_files_replace_the_mirrors_that_disable_cri(node):
     assert_pulls(node, sources, UBUNTU)
 
 
+@pytest.mark.before_release
 def test_a_removed_runtime_a_colon_and_another_cgroup_driver(node):
     runc = f'[{RUNC}]\nruntime_type = "io.containerd.runc.v1"\n[{RUNC}.options]\nSystemdCgroup = true\n'
     start_with_hosts_files(node, f"{CERTS}:/etc/docker/certs.d", runc)
@@ -196,6 +198,7 @@ def keeps_image_settings_with_nvidia(node, version, source="command"):
     return pull(node, HUB) == MIRRORED and "plain.example/pause:1" in node.must(dump)
 
 
+@pytest.mark.before_release
 def test_the_drop_in_of_the_gpu_operator(node):
     cni = f'[{CRI}.cni]\nbin_dir = "/opt/cni/bin"\n'  # Debian's build has another default
     start_with_hosts_files(node, settings=cni, top='imports = ["/etc/containerd/conf.d/*.toml"]')

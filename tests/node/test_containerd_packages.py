@@ -107,6 +107,7 @@ def test_a_daemon_that_does_not_start_is_reverted_without_the_old_package(debian
     assert debian.file("/kubelet.calls").read_text().split() == ["stop", "start"]
 
 
+@pytest.mark.before_release
 def test_a_restart_that_hangs_is_called_a_timeout(debian):
     fetch(debian)
     debian.must(f"sed -i '/^ *setsid/i containerd --version | grep -q {OLD} || exit 124' /usr/local/bin/systemctl")
@@ -116,6 +117,7 @@ def test_a_restart_that_hangs_is_called_a_timeout(debian):
     assert debian.fact("containerd", NEW).is_at(OLD)
 
 
+@pytest.mark.before_release
 def test_dnf_and_zypper_keep_the_lock_and_the_configuration(node):
     node.must("ln -s /run/containerd/containerd.sock /run/c.sock")  # the endpoint of this kubelet
     node.write("/os/spec", SPEC)

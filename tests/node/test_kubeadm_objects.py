@@ -191,6 +191,7 @@ def test_a_kubeadm_of_another_version_still_names_changes(node):
     assert {one.what for one in node.machine.fact("kubeadm-objects") if is_somebodys(one)} == exact
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("version", ["v1.29.4", "v1.31.4"])
 def test_a_kubeadm_without_print_manifest_names_changes(node, version):
     install_kubeadm(node.machine, version)

@@ -73,6 +73,7 @@ LEFT_ALONE = {
 }
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("name", LEFT_ALONE)
 def test_an_api_server_that_gets_no_second_signal(bare: Machine, name: str) -> None:
     before, message = LEFT_ALONE[name]

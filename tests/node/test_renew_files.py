@@ -80,6 +80,7 @@ esac
 """
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("role", ["worker", "control plane"])
 def test_a_kubelet_that_exits_after_healthz_gets_its_settings_back(worker: Machine, role: str) -> None:
     worker.program("systemctl", EXITS_LATE)

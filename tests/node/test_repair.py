@@ -56,7 +56,15 @@ def value(node):
     return node.must(f"{etcdctl()} get {KEY} --print-value-only").strip()
 
 
-@pytest.mark.parametrize("node", ["3.5", "3.6", "3.7"], indirect=True)
+@pytest.mark.parametrize(
+    "node",
+    [
+        pytest.param("3.5", marks=pytest.mark.before_release),
+        "3.6",
+        pytest.param("3.7", marks=pytest.mark.before_release),
+    ],
+    indirect=True,
+)
 def test_a_stopped_member_is_read_and_restored_twice(node):
     # enough keys for a tree with branch pages
     node.must(f"{{ echo; seq -f 'put key%g {'x' * 3000}' 120; echo; echo; }} | {etcdctl()} txn")
@@ -99,7 +107,7 @@ def test_damaged_data(node):
     assert (observed(node).data, act(node, "copy-etcd-data", "member")) == (None, [])
 
 
-@pytest.mark.parametrize("node", ["3.5", "3.6"], indirect=True)
+@pytest.mark.parametrize("node", ["3.5", pytest.param("3.6", marks=pytest.mark.before_release)], indirect=True)
 def test_an_empty_member_joins_after_an_interruption_between_the_renames(node):
     node.must(f"{etcdctl()} del {KEY}")
     assert observed(node).empty

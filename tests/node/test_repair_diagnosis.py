@@ -35,7 +35,14 @@ def findings(plan):
     return "\n".join(map(line_of, plan.diagnosis))
 
 
-@pytest.mark.parametrize("version", ["3.5", "3.6", "3.7"])
+@pytest.mark.parametrize(
+    "version",
+    [
+        pytest.param("3.5", marks=pytest.mark.before_release),
+        "3.6",
+        pytest.param("3.7", marks=pytest.mark.before_release),
+    ],
+)
 async def test_only_data_that_etcd_cannot_open_counts_as_damaged(members, version):
     site = members(1, version)
     node = site.machines["cp1"]
@@ -70,7 +77,7 @@ async def test_members_that_etcd_has_not_stored_as_promoted_are_voters(members):
     assert len(site.etcdctl("cp1", "member list").splitlines()) == 1
 
 
-@pytest.mark.parametrize("version", ["3.5", "3.7"])
+@pytest.mark.parametrize("version", [pytest.param("3.5", marks=pytest.mark.before_release), "3.7"])
 async def test_a_corrupt_leader_is_replaced_whomever_it_accuses(members, version):
     site = members(3, version)
     site.etcdctl("cp1", f"put {KEY} the-good-value")

@@ -31,7 +31,7 @@ def remove(site, name):
     assert site.machines[name].act("stop-control-plane", "always").code == 0
 
 
-@pytest.mark.parametrize("line", ["3.5", "3.7"])
+@pytest.mark.parametrize("line", ["3.5", pytest.param("3.7", marks=pytest.mark.before_release)])
 def test_the_data_of_a_damaged_leader_is_not_promoted(members, line):
     site = members(3, line)
     site.etcdctl("cp1", f"put {KEY} {GOOD}")

@@ -68,6 +68,7 @@ def test_an_upgrade_works_after_the_refresh(node: Machine) -> None:
     assert done.code == 0, done.text
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("layout", ["armored", "embedded", "trusted.gpg.d", "link"])
 def test_a_key_is_refreshed_wherever_apt_has_it(node: Machine, publisher: Publisher, layout: str) -> None:
     armored = publisher.armored("expired")
@@ -136,6 +137,7 @@ def test_a_keyring_that_apt_refuses_is_not_installed(node: Machine, publisher: P
     assert node.file(KEYRING).read_bytes() == before
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("content", [None, b"<html>not found</html>\n", b"\x99\x01\x0d\x04truncated"])
 def test_a_mirror_without_a_usable_key_file_still_works(
     node: Machine, publisher: Publisher, content: bytes | None
@@ -160,6 +162,7 @@ def publish_key(node: Machine, line: str, text: str) -> None:
     node.write(f"/signed/core:/stable:/{line}/deb/Release.key", text, 0o644)
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("copy", ["expired", "expiring"])
 def test_a_target_past_its_end_of_life_uses_the_key_of_a_later_minor(
     node: Machine, publisher: Publisher, copy: str

@@ -73,6 +73,7 @@ def test_a_kubelet_in_a_restart_loop_fails_early(kubelet: Machine) -> None:
     assert int(kubelet.must("cat /slept")) < 10
 
 
+@pytest.mark.before_release
 def test_without_healthz_the_unit_is_watched_for_longer(kubelet: Machine) -> None:
     """The kubelet dies 4 s after each start, and systemd starts it again 10 s later."""
     kubelet.file("/var/lib/kubelet/config.yaml").write_text("healthzPort: 0\n")
@@ -100,6 +101,7 @@ def test_a_kubelet_without_a_sign_of_its_container_manager_is_watched_for_longer
     assert lines_with(done.text, "healthy", "30 s", "container manager"), done.text
 
 
+@pytest.mark.before_release
 def test_a_kubelet_may_take_two_minutes(kubelet: Machine) -> None:
     slow = SYSTEMCTL.replace("cat /unit/state ;;", "[ $(cat /slept) -gt 120 ] && echo active || echo activating ;;")
     kubelet.program("systemctl", slow)

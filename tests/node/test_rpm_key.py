@@ -74,12 +74,14 @@ def test_a_new_fingerprint_is_refused_until_the_operator_imports_it(node: Node, 
     succeed(node, "install-kubeadm", "1.35.4", "v1.35")
 
 
+@pytest.mark.before_release
 def test_a_key_that_the_target_adds_is_ignored(node: Node, publisher: Publisher) -> None:
     publish_key(node, "v1.35", publisher.armored("other", "extended"))
     succeed(node, "install-kubeadm", "1.35.4", "v1.35")
     assert imported(node, publisher) == renewed(publisher)
 
 
+@pytest.mark.before_release
 def test_an_upgrade_and_its_rollback_use_the_key_of_a_later_minor(node: Node, publisher: Publisher) -> None:
     source = node.source
     publish_key(node, "v1.36", publisher.armored("other"))
@@ -97,6 +99,7 @@ def test_an_upgrade_and_its_rollback_use_the_key_of_a_later_minor(node: Node, pu
     assert imported(node, publisher) == renewed(publisher)
 
 
+@pytest.mark.before_release
 def test_the_targets_own_copy_is_imported_and_an_outdated_one_is_not(node: Node, publisher: Publisher) -> None:
     publish_key(node, "v1.35", publisher.armored("extended"))
     succeed(node, "fetch-packages", "1.35.4", "v1.35")
@@ -107,6 +110,7 @@ def test_the_targets_own_copy_is_imported_and_an_outdated_one_is_not(node: Node,
     assert imported(node, publisher) == renewed(publisher)
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("node", ["dnf"], indirect=True)
 def test_a_key_in_a_local_file_is_renewed_once_a_minor_publishes_it(node: Node, publisher: Publisher) -> None:
     node.must(f"sed -i 's,^gpgkey=.*,gpgkey=file:///expired.asc,' {REPO_FILES['dnf']}")

@@ -81,6 +81,7 @@ def test_installs_the_newest_revision_of_the_version_in_spite_of_holds(node: Nod
     assert "fetching" not in again.text
 
 
+@pytest.mark.before_release
 def test_users_are_not_asked_for_the_key_of_the_switched_repository(node: Node) -> None:
     assert node.install("kubeadm").code == 0
     ask = {"dnf": f"{DNF} repoquery kubelet", "zypper": "zypper -n search -s --match-exact kubelet"}
@@ -116,6 +117,7 @@ def test_a_rollback_installs_the_earlier_version_again(node: Node) -> None:
     assert (node.source, node.holds) == (source, holds)
 
 
+@pytest.mark.before_release
 def test_a_version_lock_follows_the_kubelet(node: Node) -> None:
     holds = node.holds
     assert node.install("kubelet").code == 0
@@ -139,6 +141,7 @@ def test_a_package_that_cannot_be_installed_changes_nothing(node: Node, version:
     assert node.revisions("kubeadm") == [OLD]
 
 
+@pytest.mark.before_release
 def test_the_cni_plugins_are_installed_with_the_kubelet_and_not_before_the_drain(node: Node) -> None:
     assert node.act(f"{node.family}-fetch-packages", "1.37.0", "v1.37").code == 0
     assert node.install("kubeadm", "1.37.0").code == 0
@@ -148,6 +151,7 @@ def test_the_cni_plugins_are_installed_with_the_kubelet_and_not_before_the_drain
     assert node.revisions("kubernetes-cni") == [f"1.37.0-{REVISION}"]
 
 
+@pytest.mark.before_release
 def test_allows_a_newer_dependency_of_kubernetes(node: Node) -> None:
     done = node.install("kubeadm", "1.37.0")
     assert done.code == 0, done.text
@@ -169,6 +173,7 @@ def test_a_repository_of_all_minors_is_not_switched(node: Node) -> None:
     assert node.source == source
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("lock", ["manager", "rpm"])
 def test_waits_for_a_lock_and_names_its_holder(node: Node, lock: str) -> None:
     is_dnf5 = node.family == "dnf" and node.must("readlink -f /usr/bin/dnf").strip().endswith("dnf5")
@@ -216,6 +221,7 @@ def test_stops_at_a_half_installed_package_of_others(node: Node) -> None:
     assert "v1.34" in node.source
 
 
+@pytest.mark.before_release
 def test_changed_configuration_files_are_kept(node: Node) -> None:
     node.file(CONFIGURATION).write_text("mine\n")
     assert node.install("kubelet").code == 0
@@ -231,6 +237,7 @@ def test_a_flag_that_the_new_kubelet_does_not_know_stops_it(node: Node) -> None:
     assert node.revisions("kubelet") == [OLD]
 
 
+@pytest.mark.before_release
 def test_a_kubelet_that_does_not_stay_up_is_rolled_back(node: Node) -> None:
     holds = node.holds
     assert node.fetch().code == 0

@@ -107,6 +107,7 @@ def test_security_updates_are_fetched_and_then_installed_without_a_repository(sy
     assert system.act("install-updates", "security").text == "all 3 updates are installed\n"
 
 
+@pytest.mark.before_release
 def test_another_minor_of_the_container_runtime_is_refused_unless_it_is_on_hold(system: Node) -> None:
     done = fetch(system, "all")
     assert done.code == 1
@@ -122,6 +123,7 @@ def test_another_minor_of_the_container_runtime_is_refused_unless_it_is_on_hold(
     assert [system.revisions(name) for name in ("containerd.io", "tool", "websrv")] == [["1.7-1"], ["1.0-1"], ["1.3-1"]]
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("flag", ["/slow-unpack", "/slow"])
 def test_a_cut_off_installation_is_finished(system: Node, flag: str) -> None:
     assert fetch(system).code == 0
@@ -155,6 +157,7 @@ def publish(node: Node, name: str, *builds: str, gpgcheck: bool = False) -> None
     node.must(f"rpm -i /os/repo/*/{name}-{builds[0].rpartition(':')[2]}.*.rpm")
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize(
     ("name", "old", "new"),
     [("kernel-default", "4.18.0-553.el8_10", "4.18.0-553.5.1.el8_10"), ("tool", "2.0-1", "1:1.5-1")],

@@ -43,6 +43,7 @@ def test_a_missing_image_is_named_and_importing_it_helps(node, version):
     assert (confirmed.code, confirmed.text) == (0, "")
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("client", ["ctr", "crictl"])
 def test_a_stopped_runtime_is_named_and_starting_it_helps(node, client):
     if client == "crictl":

@@ -171,6 +171,7 @@ def entered(password):
     return SudoPassword(ask=ask)
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("given", [str, entered])
 def test_each_typo_counts_once_towards_a_lockout(locking, given):
     for typos in (1, 2):

@@ -87,6 +87,7 @@ def test_an_etcd_that_needs_its_init_container_is_skipped(cluster):
     golden.check_lines(done.text, "Not tried: ", "etcd", "/etc/kubernetes/pki/etcd/peer.crt")
 
 
+@pytest.mark.before_release
 def test_an_upgrade_continues_without_its_trial_and_a_rollback_does_not(cluster):
     outside_the_volumes(cluster)
     upgrade = cluster.trial()
@@ -103,6 +104,7 @@ def test_another_error_than_that_of_the_running_version_stops_the_run(cluster):
     golden.check_lines(done.text, "What to do: ", "--no-trial", "prepare")
 
 
+@pytest.mark.before_release
 def test_skipping_the_trial_is_not_offered_if_the_running_version_passes_it(cluster):
     use(cluster, {})
     cluster.configure({"no-such-flag": "1"})
@@ -110,6 +112,7 @@ def test_skipping_the_trial_is_not_offered_if_the_running_version_passes_it(clus
     assert (done.code, "no-such-flag" in done.text, "--no-trial" in done.text) == (1, True, False), done.text
 
 
+@pytest.mark.before_release
 @pytest.mark.parametrize("fault", ["echo 'rules: 7' >", "rm"], ids=["edited", "deleted"])
 def test_a_file_that_broke_after_the_live_start_stops_the_run(cluster, fault):
     policy = f"{SETTINGS}/audit.yaml"
@@ -120,6 +123,7 @@ def test_a_file_that_broke_after_the_live_start_stops_the_run(cluster, fault):
     assert (done.code, bool(lines_with(done.text, "Failed: ", policy))) == (1, True), done.text
 
 
+@pytest.mark.before_release
 def test_only_a_component_that_runs_gets_a_control(cluster):
     """The scheduler reads a file that the trial lacks."""
     use(cluster, {})
@@ -141,6 +145,7 @@ def test_only_a_component_that_runs_gets_a_control(cluster):
     assert (down.code, bool(lines_with(down.text, "Failed: ", "kube-scheduler"))) == (1, True), down.text
 
 
+@pytest.mark.before_release
 def test_an_api_server_with_an_external_etcd_gets_a_control(cluster):
     pki = "/etc/kubernetes/pki"
     external = {
@@ -158,6 +163,7 @@ def test_an_api_server_with_an_external_etcd_gets_a_control(cluster):
     assert (done.code, bool(lines_with(done.text, "Not tried: ", "/generated"))) == (0, True), done.text
 
 
+@pytest.mark.before_release
 def test_a_new_etcd_that_rejects_the_api_server_stops_the_run(cluster):
     """The running API server would fail alike on that etcd, so the control needs the running etcd too."""
     use(cluster, {})
@@ -168,6 +174,7 @@ def test_a_new_etcd_that_rejects_the_api_server_stops_the_run(cluster):
     assert "--no-trial" not in done.text
 
 
+@pytest.mark.before_release
 def test_data_that_no_version_can_read_stops_the_run(cluster):
     use(cluster, {})
     key = "/registry/resourcequotas/default/damaged"
@@ -214,6 +221,7 @@ def test_a_trial_is_reused_and_confirmed_only_with_the_same_files(with_own_files
         assert (done.code, bool(lines_with(done.text, "Failed: ", TO, PKI_POLICY))) == (1, True), done.text
 
 
+@pytest.mark.before_release
 def test_a_damaged_file_among_the_system_s_cas_is_not_excused(with_own_files):
     with_own_files.node.write(OIDC_CA, "damaged")
     done = with_own_files.trial()
@@ -231,6 +239,7 @@ def test_without_a_trial_the_running_version_judges_changed_files(with_own_files
     assert (valid.code, "the running version starts" in valid.text) == (0, True), valid.text
 
 
+@pytest.mark.before_release
 def test_changed_files_are_judged_with_an_external_etcd_too(with_own_files):
     cluster = with_own_files
     cluster.node.must(f"mv {MANIFESTS}/etcd.yaml /; sed -i s/None/none/ {PKI_POLICY}")

@@ -76,6 +76,7 @@ def test_a_faulty_setting_that_the_trial_omits_stops_the_run(cluster, flags, fil
     assert (done.code, bool(lines_with(done.text, "Failed: ", named))) == (1, True), done.text
 
 
+@pytest.mark.before_release
 def test_the_trial_of_a_rollback_passes(cluster):
     cluster.write_manifest(AUDIT | BY_FILE)
     assert cluster.act("backup-etcd", TO).code == 0
