@@ -61,6 +61,11 @@ carried:
   commit: 3c7defcb52d7
   because: The fix changes only backup-etcd with an ID and without KEEP, which it had refused. Only repairs call it that way.
   repeat: []
+- old: 53685a29af4d
+  new: 5d8caaa3ee37
+  commit: 3c43120152db
+  because: The fix only raises the CPU priority of the two loops that watch a trial, forecast or backup. The repeated scenarios test them under load.
+  repeat: [stalled_disk, minimum_memory, trial_size]
 runs:
   air_gap:
   - {outcome: passed, code: 53685a29af4d, commit: eba910f9816c, finished: '2027-01-09T18:19:15Z', seconds: 2339, cluster: 8989b724, beside: stops two_step}
@@ -157,7 +162,7 @@ runs:
   matrix-uutils:
   - {outcome: passed, code: 53685a29af4d, commit: 4ec26031fd53, finished: '2027-01-10T10:21:59Z', seconds: 2016, skipped: 18 (this system lacks iptables or nft); 1 (this system has no sshd)}
   minimum_memory:
-  - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:36:11Z', seconds: 382, cluster: 86d06965, beside: rollback repair_large}
+  - {outcome: passed, code: 5d8caaa3ee37, commit: 3c43120152db, finished: '2027-01-10T13:06:54Z', seconds: 431, cluster: 86d06965}
   moved_socket:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:39:58Z', seconds: 911, cluster: 3343c87c, beside: rollback_partial containerd_tarball}
   mutation:
@@ -229,7 +234,7 @@ runs:
   slow_nodes:
   - {outcome: passed, code: 53685a29af4d, commit: f775b07afe01, finished: '2027-01-10T08:45:42Z', seconds: 2512, cluster: 5954c54d, beside: hops_compiled}
   stalled_disk:
-  - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T16:43:02Z', seconds: 201, cluster: 77a7142a}
+  - {outcome: passed, code: 5d8caaa3ee37, commit: 3c43120152db, finished: '2027-01-10T12:59:43Z', seconds: 400, cluster: 77a7142a}
   stock_machine:
   - {outcome: passed, code: 53685a29af4d, commit: 85a33c39b028, finished: '2027-01-10T06:12:04Z', seconds: 1638, cluster: 8320eb47}
   stopped-lives:
