@@ -248,7 +248,7 @@ runs:
   trial_external_etcd:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T14:40:04Z', seconds: 232, cluster: e539f62c, beside: repair_large hardened}
   trial_size:
-  - {outcome: passed, code: 53685a29af4d, commit: fd6c2305e58e, finished: '2027-01-10T02:38:30Z', seconds: 1142, cluster: 72d3f4b3}
+  - {outcome: passed, code: 5d8caaa3ee37, commit: 3c43120152db, finished: '2027-01-10T13:29:29Z', seconds: 1353, cluster: 72d3f4b3}
   trial_third_node:
   - {outcome: passed, code: 53685a29af4d, commit: 289acb649906, finished: '2027-01-09T15:09:35Z', seconds: 691, cluster: 836dda81, beside: power_cut broken_network rollback_single}
   try_pod:
