@@ -231,6 +231,8 @@ runs:
   - {outcome: passed, code: 53685a29af4d, commit: a6dd6d8d50e5, finished: '2027-01-09T17:02:13Z', seconds: 1151}
   single_control_plane:
   - {outcome: passed, code: d555e62e8273, commit: 2245896dfcd2, finished: '2027-01-09T07:32:39Z', seconds: 2062, cluster: c5177ac6, beside: interrupted try_pod repair}
+  slow-scripts:
+  - {outcome: passed, code: 5d8caaa3ee37, commit: 3679197c9659, finished: '2027-01-10T13:41:34Z', seconds: 401}
   slow_nodes:
   - {outcome: passed, code: 53685a29af4d, commit: f775b07afe01, finished: '2027-01-10T08:45:42Z', seconds: 2512, cluster: 5954c54d, beside: hops_compiled}
   stalled_disk:
