@@ -117,7 +117,6 @@ def test_a_restart_that_hangs_is_called_a_timeout(debian):
     assert debian.fact("containerd", NEW).is_at(OLD)
 
 
-@pytest.mark.before_release
 def test_dnf_and_zypper_keep_the_lock_and_the_configuration(node):
     node.must("ln -s /run/containerd/containerd.sock /run/c.sock")  # the endpoint of this kubelet
     node.write("/os/spec", SPEC)

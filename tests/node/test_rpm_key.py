@@ -81,7 +81,6 @@ def test_a_key_that_the_target_adds_is_ignored(node: Node, publisher: Publisher)
     assert imported(node, publisher) == renewed(publisher)
 
 
-@pytest.mark.before_release
 def test_an_upgrade_and_its_rollback_use_the_key_of_a_later_minor(node: Node, publisher: Publisher) -> None:
     source = node.source
     publish_key(node, "v1.36", publisher.armored("other"))

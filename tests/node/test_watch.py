@@ -90,11 +90,13 @@ def test_work_is_killed_when_the_api_server_stops_responding(node, fault):
 
 def test_work_that_takes_all_cpu_time_is_not_mistaken_for_a_silent_api_server(node):
     """Like the real curl, this one needs CPU time. The low priority spares the other tests."""
-    node.write("/api", "awk 'BEGIN { for (n = 0; n < 5000000; n++); }'; printf ok")
+    node.write("/api", "awk 'BEGIN { for (n = 0; n < 5000000; n++); }'; nice >>/niceness; printf ok")
     cpu = min(os.sched_getaffinity(0))
     busy = "for _ in $(seq 100); do sh -c 'until [ -e /go ]; do sleep 1; done; while :; do :; done' & done"
     done = watched(node, f"{busy}; touch /go; sleep 9", launcher=f"nice -n 19 taskset --cpu-list {cpu}")
     assert (done.code, "Ended: " in done.text) == (0, False)
+    # On a busy machine the limit may be longer than the work, which then survives at any priority.
+    assert node.must("tail -n 1 /niceness").strip() == "-20"
 
 
 def test_the_limit_is_longer_for_an_api_server_that_was_slow_before(node):
